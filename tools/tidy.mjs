@@ -106,15 +106,7 @@ const LAYERS = {
     "runtime/calls",
     "client",
   ],
-  client: [
-    "kernel",
-    "runtime/net",
-    "runtime/grpc",
-    "services/chubby",
-    "services/etcd",
-    "services/zookeeper",
-    "runtime/calls",
-  ],
+  client: ["kernel", "runtime/net", "runtime/grpc", "services/etcd", "services/zookeeper", "runtime/calls"],
   package: [
     "kernel",
     "protocols/*",

@@ -9,7 +9,7 @@ const LOCAL = "127.0.0.1:7502,127.0.0.1:7522,127.0.0.1:7542";
 const ZOOKEEPER_PORT = 2181;
 
 /** The protocol that each URL scheme selects. */
-const PROTOCOLS = { http: "etcd", https: "etcd", etcd: "etcd", zookeeper: "zookeeper", chubby: "chubby" } as const;
+const PROTOCOLS = { http: "etcd", https: "etcd", etcd: "etcd", zookeeper: "zookeeper" } as const;
 
 export interface Addresses {
   readonly protocol: (typeof PROTOCOLS)[keyof typeof PROTOCOLS];
@@ -43,6 +43,7 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
   if (other !== undefined) {
     throw new TypeError(`give either ${scheme}:// or ${other}:// for all nodes`);
   }
+  if (scheme === "chubby") throw new TypeError("connect() does not work on Chubby: use the client in quorate/chubby");
   if (!Object.hasOwn(PROTOCOLS, scheme)) {
     const known = Object.keys(PROTOCOLS).map((each) => `${each}://`);
     throw new TypeError(`${scheme}:// is not supported: use ${known.join(", ")}`);

@@ -9,7 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import { Etcd } from "./etcd/etcd.ts";
 import { type CallOptions, connect, type Quorate } from "./index.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
-import { startLockNode, startNode, startProxy, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { startNode, startProxy, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 const never = (): never => assert.fail("the work must not run");
 
@@ -29,12 +29,12 @@ const CALLS: Readonly<Record<string, (q: Quorate, options: CallOptions) => Promi
   register: (q, options) => q.register("a", "b:80", options),
   discover: (q, options) => q.discover("a", undefined, options),
   locks: (q, options) => q.locks("a", options),
+  breakLock: (q, options) => q.breakLock("a", options),
 };
 
 for (const [server, scheme, start] of [
   ["etcd", "etcd", startNode],
   ["ZooKeeper", "zookeeper", startZooKeeperNode],
-  ["Chubby", "chubby", startLockNode],
 ] as const) {
   test(`${server}: without a cluster, each call obeys its own options, and knows that it has changed nothing`, async () => {
     // The client's own timeout would never end a call.
@@ -85,8 +85,7 @@ for (const [server, scheme, start] of [
     await t.test("a write that was cancelled after it was sent has an unknown outcome", async (t) => {
       const proxy = await startProxy(t, address);
       const lease = await proxy.client.lease();
-      // The proxy cannot match text in Chubby's requests, because WebSocket masks them.
-      proxy.loseReplies(server === "Chubby" ? "" : "10.0.0.1");
+      proxy.loseReplies("10.0.0.1");
       const stop = new AbortController();
       const put = lease.put("sent", "10.0.0.1", { signal: stop.signal });
       await until(async () => (await other.get("sent")) !== undefined);
@@ -116,8 +115,8 @@ for (const [server, scheme, start] of [
       const q = client();
       const waiting = async (name: string): Promise<number | undefined> => (await other.locks(name))[0]?.waiting;
       const waits = {
-        lock: (options: CallOptions) => q.lock("held/permit-1", never, options),
-        lead: (options: CallOptions) => q.lead("held/permit-1", never, options),
+        lock: (options: CallOptions) => q.lock("held", never, options),
+        lead: (options: CallOptions) => q.lead("held", never, options),
         semaphore: (options: CallOptions) => q.semaphore("held", 1, never, options),
       };
       await other.semaphore("held", 1, async ({ name }) => {
@@ -177,6 +176,7 @@ test("a wrong argument is rejected with its name", async () => {
       /^TypeError: this call takes no options/,
     ],
     [q.every("a", 1000, never, { timeoutMs: 5 } as never), /^TypeError: timeoutMs is not an option/],
+    [q.every("a", 1000, never, { maxRunMs: 0 }), /^RangeError: maxRunMs is 0/],
     [q.list({ prefix: "a", limit: 5 } as never), /^TypeError: keys.limit is not an option/],
     [q.delete({} as never), /^TypeError: prefix is undefined/],
     [q.get({ prefix: "a" } as never), /^TypeError: a key must be/],

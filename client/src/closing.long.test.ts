@@ -5,13 +5,13 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 test(
   "a process whose leader hangs exits after close has timed out, and its lock expires",
   { concurrency: true },
   async (t) => {
-    const servers = Object.entries({ etcd: startNode, ZooKeeper: startZooKeeperNode, Chubby: startLockNode });
+    const servers = Object.entries({ etcd: startNode, ZooKeeper: startZooKeeperNode });
     const cases = servers.map(([server, start]) =>
       t.test(server, async (t) => {
         const { address, client } = await start(t);

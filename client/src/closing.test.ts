@@ -7,12 +7,11 @@ import { promisify } from "node:util";
 
 import type { Lock } from "./index.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
-import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a lease that is ending when its client is closed ends at once`, async (t) => {
     const { client } = await start(t);

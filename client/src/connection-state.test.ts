@@ -7,7 +7,7 @@ import { connect, type ConnectionState } from "./index.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 
 test("a candidate at an address where nothing listens can report why it waits", { concurrency: true }, async (t) => {
-  const schemes = ["etcd", "zookeeper", "chubby"].map((scheme) =>
+  const schemes = ["etcd", "zookeeper"].map((scheme) =>
     t.test(scheme, async () => {
       const logger = new RecordingLogger();
       const q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: 100, logger });

@@ -1,6 +1,6 @@
 /**
  * Tracks whether the cluster is serving this client. An idle connection reveals nothing, so we ping the cluster, but
- * only while there are listeners. Each running election or scheduled job has one.
+ * only while there are listeners. Each running election, scheduled job or discovery has one.
  */
 
 import { notify, pause, QuorateError } from "@quorate/calls";
@@ -24,6 +24,8 @@ type Listener = (state: ConnectionState) => void;
 
 /** Interval between pings, and also the timeout of each ping. It is longer than an election takes. */
 const TEST_MS = 2000;
+/** A ping that takes longer than this is a sign of an outage, even if it succeeds in the end. */
+const SLOW_MS = 1000;
 
 export class ConnectionMonitor {
   private readonly service: Service;
@@ -33,10 +35,21 @@ export class ConnectionMonitor {
   private state: ConnectionState | undefined;
   /** Aborted to stop the pings. */
   private stopping = new AbortController();
+  /** When the ping that is under way was sent, or undefined between pings. */
+  private askedAt: number | undefined;
+  /** When the last slow ping ended, or the last one that followed a failure. */
+  private recoveredAt = -Infinity;
 
   constructor(service: Service, logger: Log) {
     this.logger = logger;
     this.service = service;
+  }
+
+  /** For how many milliseconds the pings have shown no sign of an outage. It is 0 during one. */
+  get calmMs(): number {
+    const now = performance.now();
+    const isSlow = this.askedAt !== undefined && now - this.askedAt > SLOW_MS;
+    return isSlow || this.state?.type === "disconnected" ? 0 : now - this.recoveredAt;
   }
 
   /** Calls an application's listener whenever the type of the state changes. Returns a function that removes it. */
@@ -76,8 +89,12 @@ export class ConnectionMonitor {
     const { signal } = this.stopping;
     const isOver = (): boolean => signal.aborted;
     while (!isOver()) {
+      this.askedAt = performance.now();
       const state = await this.test();
-      if (!isOver()) this.enter(state);
+      if (isOver()) return;
+      if (this.calmMs === 0) this.recoveredAt = performance.now();
+      this.askedAt = undefined;
+      this.enter(state);
       await pause(TEST_MS, { signal, isBackground: true });
     }
   }

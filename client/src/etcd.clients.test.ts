@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { testFaults } from "./suites/faults.fixture.ts";
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
-import { testPrefixes } from "./suites/prefixes.fixture.ts";
+import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startEtcd, startEtcdCluster, startNode } from "./suites/servers.fixture.ts";
@@ -20,7 +20,7 @@ testWatches("etcd", startEtcd);
 testLocks("etcd", startEtcd);
 testFaults("etcd", startEtcdCluster);
 testRecipes("etcd", startEtcd);
-testPrefixes("etcd", startEtcd);
+testQueues("etcd", startEtcd);
 testRecipeFaults("etcd", startEtcdCluster);
 
 for (const [server, start] of [
@@ -31,7 +31,7 @@ for (const [server, start] of [
     const { address, client } = await start(t);
     const q = client();
     const env = { ...process.env, ETCDCTL_API: "3" };
-    const command = ["--endpoints", address, "lock", "jobs"];
+    const command = ["--endpoints", address, "lock", "__quorate/locks/v1/jobs"];
     const holder = spawn(etcdProgram("etcdctl"), command, { env, stdio: ["ignore", "pipe", "inherit"] });
     await once(holder.stdout, "data");
     const signal = AbortSignal.timeout(300);

@@ -18,12 +18,13 @@ test("a job outlasts refusals of its election and of its record, and logs them",
   const q = (await startNode(t)).client({ logger });
   await q.put(RECORD, "something else");
   const full = new QuorateError("refused", "database space exceeded");
-  t.mock.method(Etcd.prototype, "openSession", () => Promise.reject(full), { times: 1 });
+  t.mock.method(Etcd.prototype, "enqueue", () => Promise.reject(full), { times: 1 });
   let runs = 0;
   const job = q.every("job", 60_000, () => runs++);
-  await until(() => /space exceeded.*delete it/.test(logger.lines.join()));
+  await until(() => /delete it/.test(logger.lines.join()));
   await q.delete(RECORD);
   await until(() => runs > 0);
+  assert.match(logger.lines.join(), /space exceeded/);
   await q.close();
   await job;
 });

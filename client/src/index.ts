@@ -8,7 +8,6 @@ export {
 export type { Log as Logger } from "@quorate/net/log";
 
 export { type Addresses, readAddresses } from "./addresses.ts";
-export { lockPath } from "./chubby/locks.ts";
 export { type ConnectionState } from "./connection-state.ts";
 export { type EveryOptions, type Run } from "./every.ts";
 export { type Entry, type Keys } from "./keys.ts";

@@ -2,9 +2,13 @@
 
 import { hasCode, pause, type QuorateError } from "@quorate/calls";
 
-import { Holder, type Locking, type LockSettings, type Work } from "./lock.ts";
+import { Holder, type Locking, type Lock } from "./lock.ts";
+import type { LockRequest } from "./service.ts";
 import { type Settled, settled } from "./settled.ts";
 import { isAbortOf, Trouble } from "./trouble.ts";
+
+/** What a leader does. It also gets its holder, which can tell whether the lock is certainly still held. */
+type Term<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
 
 const RETRY_MS = 200;
 /** The pause after a refusal, such as that of a full store. It is longer, because only an operator can remove the cause. */
@@ -14,15 +18,15 @@ export const REFUSED_MS = 1000;
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
  * run's result, or throws its error.
  */
-export async function lead<T>(locking: Locking, name: string, work: Work<T>, settings: LockSettings): Promise<T> {
-  const refusals = new Trouble(locking.logger, `the election ${name}`);
-  const leading: Work<T> = (leader) => {
+export async function lead<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T> {
+  const refusals = new Trouble(locking.logger, `the election ${request.name}`);
+  const leading: Term<T> = (leader, holder) => {
     refusals.succeeded();
-    return work(leader);
+    return work(leader, holder);
   };
   for (;;) {
     // A refusal must not end the campaign. All instances get the same one, so nobody would be left once its cause is gone.
-    const term = await elected(locking, name, leading, settings).catch(async (error: unknown) => {
+    const term = await elected(locking, request, leading).catch(async (error: unknown) => {
       if (!hasCode(error, "refused")) throw error;
       refusals.failed(error as QuorateError);
       await pause(REFUSED_MS, { signal: locking.stop });
@@ -37,30 +41,27 @@ export async function lead<T>(locking: Locking, name: string, work: Work<T>, set
 }
 
 /** Campaigns once. Returns undefined if the cluster was out of reach, or the leadership was lost. */
-async function elected<T>(
-  locking: Locking,
-  name: string,
-  work: Work<T>,
-  settings: LockSettings,
-): Promise<Settled<T> | undefined> {
+async function elected<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<Settled<T> | undefined> {
   const { wait, logger } = locking;
   /** The error of `work`, unless it has only obeyed its signal. */
   let err: unknown;
-  const term: Work<Settled<T>> = async (leader) => {
+  const term: Term<Settled<T>> = async (leader, holder) => {
     // From now on, a cancelled call can no longer claim that it has changed nothing.
     wait.writes = 1;
-    const result = await settled(() => work(leader));
+    const result = await settled(() => work(leader, holder));
     if (result.type === "failed" && !isAbortOf(leader.signal, result.error)) err = result.error;
     return result;
   };
   try {
-    return await (await Holder.acquire(locking, name, settings)).run(term);
+    // There is always a holder, because the request does not have `ifFree`.
+    const holder = (await Holder.acquire(locking, request))!;
+    return await holder.run((leader) => term(leader, holder));
   } catch (error) {
     // These errors come from the election, because `settled` turns the work's own errors into values. After a lost
     // leadership we campaign again, so only the log can report what the work has thrown.
     if (!hasCode(error, "lost", "unavailable")) throw error;
     if (err !== undefined && !hasCode(err, "lost")) {
-      logger.warn({ err }, `the leader of ${name} has thrown an error, and has lost its leadership`);
+      logger.warn({ err }, `the leader of ${request.name} has thrown an error, and has lost its leadership`);
     }
     return undefined;
   }

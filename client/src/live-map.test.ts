@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 test("a map that is closed while it reads does not change, and reports nothing more", async (t) => {
   const q = (await startZooKeeperNode(t)).client();
@@ -25,7 +25,6 @@ test("a map that is closed while it reads does not change, and reports nothing m
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a client that is being closed returns no empty map for existing keys`, async (t) => {
     const q = (await start(t)).client();

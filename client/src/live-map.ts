@@ -4,7 +4,6 @@ import { closed, type CloseOptions, closeTimeout, type Limit, notify } from "@qu
 import type { Log } from "@quorate/net/log";
 
 import type { Entry } from "./keys.ts";
-import { isData } from "./queue.ts";
 import type { Batch, Service, State } from "./service.ts";
 import { anyOf } from "./signals.ts";
 import { Trouble } from "./trouble.ts";
@@ -130,12 +129,12 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private named(entries: readonly Entry[]): ReadonlyMap<string, string> {
-    return new Map(entries.filter(isData).map(({ key, value }) => [this.nameOf(key), value]));
+    return new Map(entries.map(({ key, value }) => [this.nameOf(key), value]));
   }
 
   private apply({ changes }: Batch): void {
     const transactions = new Map<number, [string, string | undefined][]>();
-    for (const { revision, key, value } of changes.filter(isData)) {
+    for (const { revision, key, value } of changes) {
       const transaction = transactions.get(revision) ?? [];
       transactions.set(revision, transaction);
       transaction.push([this.nameOf(key), value]);

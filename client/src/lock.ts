@@ -5,24 +5,16 @@
 
 import { hostname } from "node:os";
 
-import {
-  atMost,
-  CALL_OPTIONS,
-  type CallOptions,
-  hasCode,
-  LEAVE_MS,
-  type Limit,
-  pause,
-  QuorateError,
-} from "@quorate/calls";
+import { atMost, CALL_OPTIONS, type CallOptions, detached, LEAVE_MS, type Limit, QuorateError } from "@quorate/calls";
 import { checkFlag, checkText, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
+import type { Joins } from "./joins.ts";
 import { type Keys } from "./keys.ts";
-import { awaitMarkers, putMarker } from "./lock-delay.ts";
-import type { LockRequest, HeldLock, Service, Session } from "./service.ts";
-import { anyOf, orAborted } from "./signals.ts";
-import { lostLock } from "./validity.ts";
+import type { Place } from "./queue.ts";
+import type { LockRequest, Service } from "./service.ts";
+import { orAborted } from "./signals.ts";
+import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions extends CallOptions {
@@ -40,12 +32,12 @@ export interface LockOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Text that other clients can read from the lock's key, such as the holder's address. By default it names this host
-   * and process, as in `web-1 pid 4242`. On Chubby, where the text replaces the file's contents, there is no default.
+   * and process, as in `web-1 pid 4242`.
    */
   readonly value?: string | undefined;
   /**
    * The lock-delay: how many milliseconds the next holder waits after the lock is lost, so that your work has time to stop.
-   * It can be up to 60,000, and etcd and ZooKeeper round it up to whole seconds. Default 0.
+   * It can be up to 60,000, and is rounded up to whole seconds. Default 0.
    */
   readonly lockDelayMs?: number | undefined;
   /** Takes the lock in shared mode, so that other shared holders can hold it at the same time. Default false. */
@@ -76,8 +68,7 @@ export interface Lock {
   readonly put: (key: string, value: string | Uint8Array, options?: CallOptions) => Promise<number>;
   /**
    * Deletes a key or a prefix, provided that the lock is still held. Returns the number of keys that existed.
-   * @throws QuorateError `lost` if the lock is no longer held. If its `outcome` is `unknown`, some keys of the prefix were
-   *   deleted before the loss.
+   * @throws QuorateError `lost` if the lock is no longer held. Nothing was deleted then.
    * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, keys may have been
    *   deleted, or may still be deleted later, but only while the lock is held.
    * @example
@@ -104,6 +95,7 @@ export type Work<T> = (lock: Lock) => T | Promise<T>;
 /** The parts of a client that one call of `lock`, `semaphore`, `lead` or `every` depends on. */
 export interface Locking {
   readonly service: Service;
+  readonly joins: Joins;
   readonly logger: Log;
   /** Ends the wait for the lock, because of the call's signal or timeout, or because the client is closing. */
   readonly wait: Limit;
@@ -111,18 +103,6 @@ export interface Locking {
   readonly stop: AbortSignal;
   /** Whether `close` has stopped waiting for the work. The client can then no longer tell whether it holds a lock. */
   readonly isDisconnected: () => boolean;
-}
-
-/** The options of a lock after they have been checked, with their defaults. */
-export interface LockSettings {
-  readonly ttlSeconds: number;
-  readonly lockDelayMs: number;
-  readonly value: string;
-  readonly isShared: boolean;
-  /** Whether to fail as `busy` instead of waiting. */
-  readonly ifFree?: boolean;
-  /** Withdraws only this request, for a call that waits for several locks at once. */
-  readonly signal?: AbortSignal;
 }
 
 /** The options that locks, semaphores, elections and scheduled jobs all have. */
@@ -134,12 +114,7 @@ export type ExclusiveOptions = Omit<LockOptions, "shared">;
 export const EXCLUSIVE_OPTIONS: OptionNames<ExclusiveOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
 
 const MOST_DELAY_MS = 60_000;
-const RETRY_MS = 200;
-/**
- * Maps each `Lock` to its `Holder`. The holder is not a field of the `Lock`, because user code receives that object and
- * must not reach the holder.
- */
-const holders = new WeakMap<Lock, Holder>();
+const DAY_MS = 86_400_000;
 
 /** Names this process for people who want to know who holds a lock. */
 export function processName(): string {
@@ -147,88 +122,55 @@ export function processName(): string {
 }
 
 /**
- * Whether a lock is certainly still held. Unlike the lock's signal, this checks the clock, so it is correct even right
- * after the process was paused.
- */
-export function isStillHeld(lock: Lock): boolean {
-  return holders.get(lock)?.isHeld() === true;
-}
-
-/**
- * @param defaultValue - The text to store in the lock's key if the caller passes no `value` option.
+ * Checks a call's options, and returns its request for a place in the queue.
+ * @param defaultValue - The text to store in the entry if the caller passes no `value` option.
  * @throws TypeError or RangeError for a wrong option.
  */
-export function lockSettings(options: LockOptions, ttlSeconds: number, defaultValue: string): LockSettings {
-  const { lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
+export function lockRequest(name: string, options: LockOptions, defaultValue: string): LockRequest {
+  const { ttlMs, lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
+  const ttlSeconds = ttlSecondsOf(ttlMs);
   checkWholeNumber("lockDelayMs", lockDelayMs, 0, MOST_DELAY_MS);
   checkText("value", value);
   checkFlag("shared", isShared);
-  return { ttlSeconds, lockDelayMs, value, isShared };
+  return { name, value, permits: 1, isShared, ifFree: false, ttlSeconds, lockDelayMs };
 }
 
-/**
- * Acquires a lock or a permit. If the call has a timeout, an outage does not end it early: it tries again until that time
- * has passed.
- */
-export async function patiently<T>({ wait }: Locking, acquire: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await acquire();
-    } catch (error) {
-      wait.signal.throwIfAborted();
-      if (wait.timeoutMs === undefined || !hasCode(error, "unavailable", "lost")) throw error;
-    }
-    wait.isBusy = false;
-    await pause(RETRY_MS, { signal: wait.signal });
-  }
-}
-
-/** One acquisition of a lock, from the wait until the release. */
+/** A place in a lock's queue whose turn has come. The caller must {@link run} it, which also releases it. */
 export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
+  private readonly place: Place;
+  private released: Promise<boolean> | undefined;
+
   /**
-   * The first session holds the lock. With a lock-delay there is a second one, which expires later and keeps the next
-   * holder waiting after the first has ended.
+   * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. If the call has a timeout, it joins
+   * the queue again after it has lost its place, until that time has passed.
+   * @throws QuorateError `lost` if the place is lost, `unavailable` or `refused` if there is none, or the error of `locking.wait`.
    */
-  private readonly sessions: Session[] = [];
-  /** The fencing token and the proof of ownership. It is undefined until the lock is held. */
-  private place: HeldLock | undefined;
-  private readonly loss = new AbortController();
-  /** Releases the sessions if the work is still running when the lock-delay is over. */
-  private timer: NodeJS.Timeout | undefined;
-
-  /** Waits for the lock. The caller must {@link run} or {@link release} the result. */
-  static async acquire(locking: Locking, name: string, settings: LockSettings): Promise<Holder> {
+  static async acquire(locking: Locking, request: LockRequest): Promise<Holder | undefined> {
     const { wait } = locking;
-    const { ttlSeconds, ifFree = false, signal: withdrawal, ...rest } = settings;
-    const { signal, detach } = withdrawal ? anyOf(wait.signal, withdrawal) : { signal: wait.signal };
-    const onBusy = wait.timeoutMs === undefined ? undefined : () => void (wait.isBusy = true);
-    const holder = new Holder(locking, { ...rest, name, ifFree, signal, onBusy });
+    const running = keepProcessRunning();
     try {
-      holder.place = await holder.enter(ttlSeconds);
-      return holder;
-    } catch (error) {
-      await holder.leave();
-      throw error;
+      for (;;) {
+        const place = await awaitTurn(locking, request);
+        if (place !== "lost") return place && new Holder(locking, request, place);
+        wait.isBusy = false;
+        if (wait.timeoutMs === undefined) throw lostLock(request.name);
+      }
     } finally {
-      detach?.();
+      clearInterval(running);
     }
   }
 
-  /** Like {@link acquire}, but returns undefined instead of waiting if the lock is busy. */
-  static async tryAcquire(locking: Locking, name: string, settings: LockSettings): Promise<Holder | undefined> {
-    try {
-      return await Holder.acquire(locking, name, { ...settings, ifFree: true });
-    } catch (error) {
-      if (hasCode(error, "busy") && error !== locking.wait.signal.reason) return undefined;
-      throw error;
-    }
-  }
-
-  private constructor(locking: Locking, request: LockRequest) {
+  private constructor(locking: Locking, request: LockRequest, place: Place) {
     this.locking = locking;
     this.request = request;
+    this.place = place;
+  }
+
+  /** Whether the lock is certainly still held. Unlike the lock's signal, this is correct even right after the process was paused. */
+  get isHeld(): boolean {
+    return this.place.state === "held" && !this.locking.isDisconnected();
   }
 
   /**
@@ -236,99 +178,96 @@ export class Holder {
    * @throws QuorateError `lost` if the lock was lost before the work was done, even if `work` itself has not failed
    */
   async run<T>(work: Work<T>): Promise<T> {
-    const { name, signal } = this.request;
+    const { name, lockDelayMs } = this.request;
+    const { wait, stop } = this.locking;
+    const controller = new AbortController();
+    const running = keepProcessRunning();
+    const abort = (reason: unknown): void => {
+      clearInterval(running);
+      // The application listens to this signal.
+      detached(() => controller.abort(reason));
+    };
+    const onStop = (): void => abort(stop.reason);
+    let delay: NodeJS.Timeout | undefined;
+    stop.addEventListener("abort", onStop);
+    this.place.onChange = () => {
+      abort(lostMeanwhile(name));
+      // The entry keeps the next holder waiting until the work has ended, but no longer than the lock-delay.
+      if (lockDelayMs > 0) delay = setTimeout(() => void this.release(), lockDelayMs).unref();
+    };
     try {
-      signal.throwIfAborted();
+      wait.signal.throwIfAborted();
       // Check again, because the process may have been paused since the server granted the lock.
-      if (!this.isHeld()) throw lostLock(name);
-      this.locking.wait.endTimeout();
-      const lock = this.lockAt(this.place!);
-      holders.set(lock, this);
-      void keepProcessRunning(lock.signal);
-      const result = await work(lock);
-      if (!this.isHeld()) throw lostMeanwhile(name);
+      if (!this.isHeld) throw lostLock(name);
+      wait.endTimeout();
+      const result = await work(this.lockWith(controller.signal));
+      // The release also reveals a lock that was broken too recently for the backend's watch to notice.
+      if (!this.isHeld || !(await this.release())) throw lostMeanwhile(name);
       return result;
     } finally {
-      await this.release();
+      const released = this.release();
+      stop.removeEventListener("abort", onStop);
+      clearTimeout(delay);
+      clearInterval(running);
+      await released;
     }
   }
 
-  async release(): Promise<void> {
-    this.lose();
-    clearTimeout(this.timer);
-    await Promise.all(this.sessions.toReversed().map((session) => session.end()));
+  /** Aborts the lock's signal, because no work may go on without the lock, and then removes the entry. */
+  private release(): Promise<boolean> {
+    this.place.lose();
+    return (this.released ??= this.place.release());
   }
 
-  /** Releases a lock under which no work has run. A call that has given up does not wait long for that. */
-  async leave(): Promise<void> {
-    const released = this.release();
-    await (this.locking.wait.signal.aborted ? atMost(LEAVE_MS, released) : released);
-  }
-
-  isHeld(): boolean {
-    if (this.loss.signal.aborted || this.locking.isDisconnected()) return false;
-    return this.sessions.every(({ isCertain }) => isCertain);
-  }
-
-  private async enter(ttlSeconds: number): Promise<HeldLock> {
-    const { request } = this;
-    const { service } = this.locking;
-    const { signal, lockDelayMs } = request;
-    const place = await orAborted((await this.open(ttlSeconds, 0)).acquire(request), signal);
-    if (service.hasLockDelay) return place;
-    await orAborted(awaitMarkers(service, request, place), signal);
-    if (lockDelayMs === 0) return place;
-    const marking = await this.open(ttlSeconds, Math.ceil(lockDelayMs / 1000));
-    await orAborted(putMarker(service, marking, request, place), signal);
-    return place;
-  }
-
-  private lockAt(place: HeldLock): Lock {
+  private lockWith(signal: AbortSignal): Lock {
+    const { place, locking } = this;
     const { name } = this.request;
-    const onLost = (isPartial: boolean): QuorateError => {
-      this.lose();
-      return isPartial ? lostMeanwhile(name) : lostLock(name);
-    };
-    const writes = new Writes(this.locking.service, { place, onLost });
+    // After `close`, the service rejects the write as `closed`, which says more than `lost`.
+    const isLost = (): boolean => place.state === "lost" && !locking.isDisconnected();
+    const writes = new Writes(locking.service, { name, place, isLost });
     return {
       name,
       token: place.token,
-      // Releasing the lock also aborts this signal.
-      signal: anyOf(this.loss.signal, this.locking.stop).signal,
+      signal,
       put: (key, value, options) => writes.put(key, value, options),
       delete: (keys, options) => writes.delete(keys, options),
       txn: (change, options) => writes.transact(change, options),
     };
   }
+}
 
-  private async open(ttlSeconds: number, graceSeconds: number): Promise<Session> {
-    const { signal } = this.request;
-    signal.throwIfAborted();
-    const opening = this.locking.service.openSession(ttlSeconds, graceSeconds, this.locking.wait);
-    const session = await orAborted(opening, signal).catch((error: unknown): never => {
-      // The session may still open after we have given up. End it then, or it would be renewed forever.
-      void opening.then((late) => late.end()).catch(() => {});
-      throw error;
-    });
-    this.sessions.push(session);
-    session.signal.addEventListener("abort", () => this.lose(), { once: true });
-    return session;
-  }
-
-  private lose(): void {
-    const { name, lockDelayMs } = this.request;
-    this.loss.abort(lostMeanwhile(name));
-    if (lockDelayMs > 0) this.timer ??= setTimeout(() => void this.release(), lockDelayMs).unref();
+/** Joins the queue once, and waits until the place holds the lock. A place that it does not return has been released. */
+async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promise<Place | "lost" | undefined> {
+  const { signal } = wait;
+  signal.throwIfAborted();
+  const joining = joins.join(request, wait);
+  try {
+    const place = await orAborted(joining, signal);
+    wait.failure = undefined;
+    if (place?.state === "waiting") {
+      wait.isBusy = true;
+      await orAborted(new Promise<void>((resolve) => (place.onChange = resolve)), signal);
+    }
+    if (place?.state !== "lost") return place;
+    await place.release();
+    return "lost";
+  } catch (error) {
+    // The call has given up, but its request may be under way. Release the place whenever it arrives.
+    const leaving = joining.then(
+      (place) => place?.release(),
+      () => {},
+    );
+    await atMost(LEAVE_MS, leaving);
+    throw error;
   }
 }
 
 /**
- * Keeps Node from exiting until the signal aborts. A lease is renewed in the background, so a leader that only waits
- * for its signal would otherwise leave Node with nothing to do, and its process would exit silently.
+ * Keeps Node from exiting until the timer is cleared. Leases and watches run in the background, so a call that waits for a lock, or a
+ * leader that only waits for its signal, would otherwise leave Node with nothing to do, and its process would exit silently.
  */
-async function keepProcessRunning(signal: AbortSignal): Promise<void> {
-  const DAY_MS = 86_400_000;
-  while (!signal.aborted) await pause(DAY_MS, { signal });
+function keepProcessRunning(): NodeJS.Timeout {
+  return setInterval(() => {}, DAY_MS);
 }
 
 /**

@@ -4,12 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { startLockNode, startNode, startProxy, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { startNode, startProxy, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a lease ends at once, also if the first request to end it is lost`, async (t) => {
     const { address, client } = await start(t);
@@ -25,9 +24,7 @@ for (const [server, start] of [
     const { address, client } = await start(t);
     const [proxy, other] = [await startProxy(t, address), client()];
     const lease = await proxy.client.lease({ ttlMs: 30_000 });
-    // The proxy cannot match text in Chubby's requests, because WebSocket masks them. For Chubby it matches any request
-    // instead, which works because the write comes first.
-    proxy.loseReplies(start === startLockNode ? "" : "10.0.0.1");
+    proxy.loseReplies("10.0.0.1");
     const failed = assert.rejects(lease.put("nodes/a", "10.0.0.1"), { outcome: "unknown" });
     while ((await other.get("nodes/a")) === undefined) await pause(5);
     proxy.disconnect();

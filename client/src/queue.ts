@@ -1,71 +1,122 @@
 /**
- * On etcd and ZooKeeper, a lock is a queue of keys below the lock's name. Each client that holds the lock or waits for
- * it has one key there.
+ * The fair queue behind locks, shared locks, semaphores, leaders and scheduled jobs.
+ *
+ * Each name has one queue, and each call adds one entry at its end. An entry holds the lock once fewer than `permits` entries
+ * stand before it. A lock is a semaphore with one permit, and a shared entry does not count other shared entries. Entries never
+ * overtake each other, so an entry that holds the lock keeps it until it is removed.
+ *
+ * The backends store the entries. This file has what they all have in common.
  */
 
-import { QuorateError } from "@quorate/calls";
-
-import type { Keys } from "./keys.ts";
 import type { LockStatus } from "./service.ts";
 
-/** One client's key in a lock's queue. */
-export interface Contender {
-  readonly key: string;
-  /** The revision at which the key was created, which is also its fencing token. */
+/** The part of a request that decides when its entry holds the lock. */
+export interface Mode {
+  /** The entry holds the lock while fewer than this many entries stand before it. It is 1, except for a semaphore. */
+  readonly permits: number;
+  /** Whether the entry waits only for entries that are not shared. */
+  readonly isShared: boolean;
+}
+
+/** An entry of any client, as a backend reads it from its servers. */
+export interface QueueEntry extends Mode {
+  /** The lock's name. */
+  readonly name: string;
+  readonly id: string;
   readonly token: number;
   readonly value: string;
+  /** Whether the lock was taken from this holder, whose entry stays only until its lock-delay is over. */
+  readonly isBroken: boolean;
 }
 
-const OWN = /\/quorate-lock-[^/]*$/;
-const SHARED = /\/quorate-lock-shared-[^/]*$/;
-
-/**
- * Returns the last path segment of a lock's key. Its `quorate-lock-` prefix distinguishes lock keys from application
- * data.
- */
-export function lockKeyName(id: string, isShared: boolean): string {
-  return `quorate-lock-${isShared ? "shared-" : ""}${id}`;
+/** Returns the entries that hold the lock. `queue` must begin with the oldest entry. */
+export function holdersIn<Entry extends Mode>(queue: Iterable<Entry>): Entry[] {
+  const holders: Entry[] = [];
+  let [before, exclusiveBefore] = [0, 0];
+  for (const entry of queue) {
+    if ((entry.isShared ? exclusiveBefore : before) < entry.permits) holders.push(entry);
+    before++;
+    if (!entry.isShared) exclusiveBefore++;
+  }
+  return holders;
 }
 
-/** Whether a key holds application data rather than a lock. Lists, watches and live maps omit lock keys. */
-export function isData({ key }: { readonly key: string }): boolean {
-  return !OWN.test(key);
-}
-
-/** @throws TypeError if the key's name is reserved for locks, because reads would omit it. */
-export function checkDataKey(key: string): void {
-  if (!isData({ key })) throw new TypeError(`${key}: names that begin with quorate-lock- are reserved for locks`);
-}
-
-/** Whether a request has to wait for an earlier key in the queue. It does unless both are in shared mode. */
-export function waitsFor(isShared: boolean, key: string): boolean {
-  return !(isShared && SHARED.test(key));
-}
-
-export function busy(name: string): QuorateError {
-  return new QuorateError("busy", `another process holds ${name}`);
-}
-
-/** The range that contains the queues of locks. */
-export function queuesOf(names: Keys): Keys {
-  return typeof names === "string" ? { prefix: `${names}/` } : names;
-}
-
-/** Computes the status of the named locks, sorted by name, from the keys in the range {@link queuesOf}. */
-export function statusOf(names: Keys, contenders: readonly Contender[]): readonly LockStatus[] {
-  const queues = new Map<string, Contender[]>();
-  for (const contender of contenders.toSorted((a, b) => a.token - b.token)) {
-    const name = contender.key.slice(0, contender.key.lastIndexOf("/"));
-    if (typeof names === "string" ? name !== names : !name.startsWith(names.prefix)) continue;
-    if (!queues.has(name)) queues.set(name, []);
-    queues.get(name)!.push(contender);
+/** Returns the status of each lock that has entries, sorted by name. */
+export function statusOf(entries: readonly QueueEntry[]): readonly LockStatus[] {
+  const queues = new Map<string, QueueEntry[]>();
+  for (const entry of entries.toSorted((a, b) => a.token - b.token)) {
+    if (!queues.has(entry.name)) queues.set(entry.name, []);
+    queues.get(entry.name)!.push(entry);
   }
   return [...queues.keys()].toSorted().map((name) => {
     const queue = queues.get(name)!;
-    const isShared = SHARED.test(queue[0]!.key);
-    const end = queue.findIndex(({ key }, index) => index > 0 && waitsFor(isShared, key));
-    const held = end < 0 ? queue : queue.slice(0, end);
-    const holders = held.map(({ key, token, value }) => ({ id: key, token, value }));
-    return { name, isShared, holders, waiting: queue.length - held.length };
+    const { isShared, permits } = queue[0]!;
+    const front = holdersIn(queue);
+    const holders = front.filter(({ isBroken }) => !isBroken).map(({ id, token, value }) => ({ id, token, value }));
+    return { name, isShared, permits, holders, waiting: queue.length - front.length };
   });
 }
+
+export interface PlaceOptions {
+  readonly id: string;
+  readonly token: number;
+  /** The lease or session with which the entry expires. */
+  readonly lease: { readonly isCertain: boolean };
+  readonly release: () => Promise<boolean>;
+}
+
+/**
+ * One of this client's own entries. The backend creates it, and calls {@link grant} and {@link lose} as it learns what has
+ * become of the entry. The call that owns it reads {@link state}, and calls {@link release} exactly once.
+ */
+export class Place {
+  /** Identifies the entry to the backend, for commits that depend on it. */
+  readonly id: string;
+  /** The fencing token, which is higher than that of every earlier entry with the same name. */
+  readonly token: number;
+  /**
+   * Removes the entry. It never rejects, and waits at most two seconds for the servers. If they do not answer, the backend
+   * removes the entry later, or it expires. Resolves to false if the servers say that somebody else had already removed it.
+   */
+  readonly release: () => Promise<boolean>;
+  /** Called after the state has changed. The call that owns the place sets it. */
+  onChange = (): void => {};
+  /** Whether the place has ever held the lock. If so, work may be running under it, even after it was lost. */
+  wasGranted = false;
+  private readonly lease: PlaceOptions["lease"];
+  private isLost = false;
+
+  constructor({ id, token, lease, release }: PlaceOptions) {
+    this.id = id;
+    this.token = token;
+    this.lease = lease;
+    this.release = release;
+  }
+
+  /** `lost` is final. This checks the clock, so it is correct even right after the process was paused. */
+  get state(): "waiting" | "held" | "lost" {
+    if (this.isLost || !this.lease.isCertain) return "lost";
+    return this.wasGranted ? "held" : "waiting";
+  }
+
+  grant(): void {
+    if (this.wasGranted || this.isLost) return;
+    this.wasGranted = true;
+    this.onChange();
+  }
+
+  /** Records that the entry was broken or removed, or that its lease may have expired. */
+  lose(): void {
+    if (this.isLost) return;
+    this.isLost = true;
+    this.onChange();
+  }
+}
+
+/**
+ * A backend begins to watch a holder's entry only after this many milliseconds. Most locks are released sooner, and so cost no
+ * watch. The delay is safe, because fencing does not depend on the watch, and the watch then reports an earlier removal too.
+ */
+export const WATCH_AFTER_MS = 50;
+/** The longest time for which {@link Place.release} waits for the servers. */
+export const RELEASE_MS = 2000;

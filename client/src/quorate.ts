@@ -1,4 +1,4 @@
-/** The client, which offers keys, watches, locks and leader election on top of Quorate, etcd, ZooKeeper or Chubby. */
+/** The client, which offers keys, watches, locks and leader election on top of Quorate, etcd or ZooKeeper. */
 
 import { setMaxListeners } from "node:events";
 
@@ -21,6 +21,7 @@ import {
   checkFunction,
   checkOptionNames,
   checkText,
+  checkWholeNumber,
   type OptionNames,
   refuseOptions,
 } from "@quorate/kernel";
@@ -31,6 +32,7 @@ import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import type { Link } from "./etcd/endpoints.ts";
 import { Etcd } from "./etcd/etcd.ts";
 import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
+import { Joins } from "./joins.ts";
 import { checkKey, checkKeys, type Entry, type Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { type Lease, LEASE_OPTIONS, leaseOf, type LeaseOptions } from "./lease.ts";
@@ -43,17 +45,14 @@ import {
   LOCK_OPTIONS,
   type Locking,
   type LockOptions,
-  lockSettings,
-  type LockSettings,
-  patiently,
+  lockRequest,
   processName,
   type Tried,
+  type Work,
 } from "./lock.ts";
-import { isData } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
 import { type CronSchedule, readSchedule } from "./schedule.ts";
-import { acquirePermit } from "./semaphore.ts";
-import type { ClusterMember, LockStatus, Service, Session } from "./service.ts";
+import type { ClusterMember, LockRequest, LockStatus, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
 import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";
@@ -69,7 +68,7 @@ export interface ConnectOptions {
    */
   readonly tls?: ClientTls | undefined;
   readonly user?: string | undefined;
-  /** The password of `user`. For Chubby, pass the token that proves the client's name instead. */
+  /** The password of `user`. */
   readonly password?: string | undefined;
   /**
    * Timeout for a call in milliseconds, including retries on other nodes. A large read from etcd does not time out
@@ -109,8 +108,8 @@ const SIMULATION_LOG: Log = {
 /**
  * Creates a client for a cluster. The connection is opened on the first call.
  * @param addresses - `HOST:PORT` of one or more nodes, as an array or a comma-separated string. For a ZooKeeper
- *   ensemble, begin with `zookeeper://` and optionally end with a chroot such as `/app`. For Chubby's HTTP ports, begin
- *   with `chubby://`. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this machine.
+ *   ensemble, begin with `zookeeper://` and optionally end with a chroot such as `/app`. Default: `QUORATE_ENDPOINTS`,
+ *   or else the cluster that `quorate up` runs on this machine.
  * @throws TypeError for an invalid address or an unknown option
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
@@ -134,7 +133,7 @@ export function connectOver(
   checkTimeout(timeoutMs);
   checkLogger(logger);
   const cluster = readAddresses(addresses);
-  if (cluster.protocol !== "chubby" && (user === undefined) !== (password === undefined)) {
+  if ((user === undefined) !== (password === undefined)) {
     throw new TypeError(user === undefined ? "password needs the user option" : "user needs the password option");
   }
   warnOfUnknownVariables(logger);
@@ -169,9 +168,10 @@ export class Quorate {
   private readonly service: Service;
   private readonly logger: Log;
   private readonly writes: Writes;
+  private readonly joins: Joins;
   private readonly spans: Spans;
-  /** Whether a lock's value defaults to this process's host name and pid. Otherwise it defaults to the empty string. */
-  private readonly isNamed: boolean;
+  /** The value of a lock whose caller gives none. */
+  private readonly defaultValue: string;
   private readonly leases = new Set<Session>();
   private readonly monitor: ConnectionMonitor;
   /** Writes and lock calls that are still in progress. `close` waits for them. */
@@ -181,8 +181,6 @@ export class Quorate {
   private ended: Promise<void> | undefined;
   /** Whether `close` has stopped waiting. Until then, running work may still read and write. */
   private isDisconnected = false;
-  /** Whether the servers ignore `ttlMs`, and the application has not been warned of that yet. */
-  private mustExplainTtl: boolean;
 
   /**
    * @param addresses - The cluster's addresses. A simulation omits them, which turns off tracing and keeps the host
@@ -193,12 +191,11 @@ export class Quorate {
     this.logger = logger;
     this.timeoutMs = timeoutMs;
     this.spans = new Spans(addresses);
-    // On Chubby, a lock's value would overwrite the contents of the lock's file.
-    this.isNamed = addresses !== undefined && addresses.protocol !== "chubby";
-    this.mustExplainTtl = addresses?.protocol === "chubby";
+    this.defaultValue = addresses === undefined ? "" : processName();
     setMaxListeners(0, this.closing.signal);
     this.service = service;
     this.writes = new Writes(service);
+    this.joins = new Joins(service, timeoutMs);
     this.monitor = new ConnectionMonitor(service, logger);
   }
 
@@ -239,11 +236,11 @@ export class Quorate {
   }
 
   /**
-   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. Locks whose names have that
-   * prefix are not affected.
+   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. A deletion by prefix
+   * leaves all locks alone.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
-   *   may have been deleted, or may still be deleted later. A deletion by prefix can take several steps, so it may also
-   *   have deleted only some keys; the client does not repeat the write. `refused` if a node rejects it.
+   *   may have been deleted, or may still be deleted later. The client
+   *   does not repeat the write. `refused` if a node rejects it.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */
@@ -272,8 +269,8 @@ export class Quorate {
    * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts, or when it or the
    * client is closed.
    * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was removed or
-   *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper and
-   *   Chubby, which store no history: use {@link live} there.
+   *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper,
+   *   which stores no history: use {@link live} there.
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */
@@ -309,13 +306,18 @@ export class Quorate {
    * await lease.put("servers/web-1", "10.0.0.5:80");
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    const open = (limit?: Limit): Promise<Session> => this.open(this.ttlSeconds(options), limit);
-    return leaseOf(await this.request("lease", options, open, LEASE_OPTIONS), this.spans, this.closing.signal);
+    const open = (limit?: Limit): Promise<Session> => this.open(ttlSecondsOf(options.ttlMs), limit);
+    const session = await this.request("lease", options, open, LEASE_OPTIONS);
+    // End the session as soon as the client gives up on it. Otherwise the servers might still renew it, and its keys
+    // would remain.
+    if (session.signal.aborted) void session.end();
+    session.signal.addEventListener("abort", () => void session.end());
+    return leaseOf(session, this.spans, this.closing.signal);
   }
 
   /**
    * Runs `work` under a distributed lock, and returns its result. Clients that use the same name get the lock in the
-   * order of their calls. `etcdctl lock` takes part in the same queue.
+   * order of their calls.
    * @throws QuorateError `lost` if the lock was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run at
    *   least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
@@ -326,23 +328,21 @@ export class Quorate {
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
   lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
-      this.spans.lock("lock", name, work, async (held) => {
-        return (await patiently(locking, () => Holder.acquire(locking, name, settings))).run(held);
-      }),
+    return this.hold(name, work, options, LOCK_OPTIONS, (locking, request) =>
+      this.runLocked("lock", locking, request, work),
     );
   }
 
   /**
-   * Like {@link lock}, but does not wait: if another call holds the lock, `work` does not run and `isAcquired` is false.
+   * Like {@link lock}, but does not wait: if another call holds the lock or waits for it, `work` does not run and `isAcquired` is false.
    * @throws the same errors as {@link lock}. After `lost` with the `outcome` `unknown`, `work` has run at least in part.
    * @example
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
   tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<Tried<T>> {
-    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
+    return this.hold(name, work, options, LOCK_OPTIONS, (locking, request) =>
       this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
-        const holder = await patiently(locking, () => Holder.tryAcquire(locking, name, settings));
+        const holder = await Holder.acquire(locking, { ...request, ifFree: true });
         return holder ? { isAcquired: true, value: await holder.run(held) } : { isAcquired: false };
       }),
     );
@@ -351,11 +351,7 @@ export class Quorate {
   /**
    * Runs `work` under a distributed semaphore: across all machines, at most `permits` calls with this name run at once.
    * The others wait in the order of their calls.
-   *
-   * Each permit is a lock, named `NAME/permit-1`, `NAME/permit-2` and so on. Fencing tokens are comparable only within
-   * one permit.
-   * @param permits - From 1 to 1,000. Acquiring a permit takes more requests as this number grows. If callers pass
-   *   different numbers, the highest one is the limit.
+   * @param permits - A whole number, at least 1. If callers pass different numbers, the highest one is the limit.
    * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run
    *   at least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
@@ -371,11 +367,11 @@ export class Quorate {
     work: (permit: Lock) => T | Promise<T>,
     options: ExclusiveOptions = {},
   ): Promise<T> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, settings) =>
-      this.spans.lock("semaphore", name, work, async (held) => {
-        return (await patiently(locking, () => acquirePermit(locking, name, permits, settings))).run(held);
-      }),
-    );
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) => {
+      if (typeof permits !== "number") throw new TypeError("the second argument must be the number of permits");
+      checkWholeNumber("permits", permits, 1);
+      return this.runLocked("semaphore", locking, { ...request, permits }, work);
+    });
   }
 
   /**
@@ -393,14 +389,14 @@ export class Quorate {
    * });
    */
   lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: ExclusiveOptions = {}): Promise<T> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, settings) =>
-      this.campaign(`the election ${name}`, locking, (own) => lead(own, name, this.spans.term(work), settings)),
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) =>
+      this.campaign(`the election ${name}`, locking, (own) => lead(own, request, this.spans.term(work))),
     );
   }
 
   /**
-   * Runs `work` on a schedule, like a cron job, on one of the clients that call this with the same name. Runs do not
-   * overlap. If a run throws, its error is logged, and the schedule goes on.
+   * Runs `work` on a schedule, like a cron job, on one of the clients that call this with the same name. Each run holds
+   * the lock `name`, so runs do not overlap. If a run throws, its error is logged, and the schedule goes on.
    *
    * If due times pass during an outage or a long run, only the latest is made up, and `run.missed` counts the others. An
    * interrupted run is not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
@@ -420,12 +416,13 @@ export class Quorate {
     work: (run: Run) => unknown,
     options: EveryOptions = {},
   ): Promise<void> {
-    return this.hold(name, work, options, EVERY_OPTIONS, async (locking, settings) => {
-      const { repeatInterrupted = false } = options;
+    return this.hold(name, work, options, EVERY_OPTIONS, async (locking, request) => {
+      const { repeatInterrupted = false, maxRunMs = Infinity } = options;
       checkFlag("repeatInterrupted", repeatInterrupted);
-      const job = { name, schedule: await readSchedule(schedule), work: this.spans.run(work), repeatInterrupted };
+      checkTimeout(maxRunMs, "maxRunMs");
+      const job = { schedule: await readSchedule(schedule), work: this.spans.run(work), repeatInterrupted, maxRunMs };
       // A job outlasts the request or the transaction in which it was scheduled.
-      return detached(() => this.campaign(`the job ${name}`, locking, (own) => every(own, job, settings)));
+      return detached(() => this.campaign(`the job ${name}`, locking, (own) => every(own, request, job)));
     });
   }
 
@@ -441,7 +438,7 @@ export class Quorate {
   async register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
     const client = { ...this.following, open: this.open.bind(this) };
     const add = (limit?: Limit): Promise<Registration> => {
-      return register(client, name, address, this.ttlSeconds(options), limit);
+      return register(client, name, address, ttlSecondsOf(options.ttlMs), limit);
     };
     return this.request("register", options, add, LEASE_OPTIONS);
   }
@@ -459,7 +456,7 @@ export class Quorate {
     onChange: (addresses: readonly string[]) => void = () => {},
     options?: CallOptions,
   ): Promise<Discovery> {
-    return this.request("discover", options, (limit) => discover(this.following, name, onChange, limit));
+    return this.request("discover", options, (limit) => discover(this.following, this.monitor, name, onChange, limit));
   }
 
   /**
@@ -477,9 +474,21 @@ export class Quorate {
   }
 
   /**
+   * Takes a lock, a leadership or a semaphore's permits away from their current holders, and returns the number of those. Their
+   * fenced writes fail from then on, and their signals abort soon afterwards. Their other locks are not affected.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the lock may
+   *   have been broken. `refused` if a node rejects the call.
+   * @example
+   * await q.breakLock("invoices");
+   */
+  async breakLock(name: string, options?: CallOptions): Promise<number> {
+    checkKey(name);
+    return this.request("breakLock", options, (limit) => this.service.breakLock(name, limit));
+  }
+
+  /**
    * Lists the members of the cluster, with the URLs on which they serve clients.
-   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` on Chubby, which does not list its
-   *   nodes.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`.
    * @example
    * for (const { name, urls } of await q.members()) console.log(name, urls);
    */
@@ -489,7 +498,7 @@ export class Quorate {
 
   /**
    * Calls `listener` with the connection state as soon as it is known, and again whenever it changes. While there are
-   * listeners, or `lead` or `every` is running, the client pings the cluster every two seconds.
+   * listeners, or `lead`, `every` or `discover` is running, the client pings the cluster every two seconds.
    * @returns A function that removes the listener.
    * @example
    * q.onState((state) => console.log(state.error?.message ?? state.type));
@@ -536,7 +545,7 @@ export class Quorate {
     const { entries } = await this.track(
       this.request(operation, options, (limit) => this.service.read(keys, undefined, limit)),
     );
-    return entries.filter(isData);
+    return entries;
   }
 
   /** Traces a call, and runs it under its signal and its timeout. */
@@ -550,29 +559,25 @@ export class Quorate {
     return this.spans.request(operation, () => withLimit(options, call, known));
   }
 
-  private ttlSeconds({ ttlMs }: LeaseOptions): number {
-    if (ttlMs !== undefined && this.mustExplainTtl) {
-      this.mustExplainTtl = false;
-      this.logger.warn("ttlMs has no effect on Chubby, whose master chooses one lease time for all sessions");
-    }
-    return ttlSecondsOf(ttlMs);
-  }
-
-  /** Opens a session for a lease or a registration, which ends when the client is closed. */
+  /** Opens a session for a lease or a registration, which ends at the latest when the client is closed. */
   private async open(ttlSeconds: number, limit?: Limit): Promise<Session> {
     this.closing.signal.throwIfAborted();
-    const session = await this.service.openSession(ttlSeconds, 0, limit);
-    // End the session as soon as the client gives up on it. Otherwise the servers might still renew it, and its keys
-    // would remain.
-    const end = (): void => void session.end().then(() => this.leases.delete(session));
+    const opened = await this.service.openSession(ttlSeconds, limit);
+    const session: Session = {
+      signal: opened.signal,
+      get isCertain() {
+        return opened.isCertain;
+      },
+      put: (...write) => opened.put(...write),
+      end: () => opened.end().then(() => void this.leases.delete(session)),
+    };
     // The call may have given up, or the client may have been closed, while the session was being opened.
     if (this.closing.signal.aborted || limit?.signal.aborted === true) {
       await session.end();
       throw closed();
     }
     this.leases.add(session);
-    session.signal.addEventListener("abort", end, { once: true });
-    limit?.signal.addEventListener("abort", end);
+    limit?.signal.addEventListener("abort", () => void session.end());
     return session;
   }
 
@@ -582,25 +587,29 @@ export class Quorate {
     work: unknown,
     options: LockOptions,
     known: Readonly<Record<string, true>>,
-    use: (locking: Locking, settings: LockSettings) => Promise<T>,
+    use: (locking: Locking, request: LockRequest) => Promise<T>,
   ): Promise<T> {
     checkKey(name);
     checkFunction("work", work);
     checkCall(options, known);
-    const settings = lockSettings(options, this.ttlSeconds(options), this.isNamed ? processName() : "");
+    const request = lockRequest(name, options, this.defaultValue);
     const { signal: stop } = this.closing;
     stop.throwIfAborted();
     const wait = new Limit(options, { parent: stop, lock: name });
-    // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
-    setMaxListeners(0, wait.signal);
+    const { service, joins, logger } = this;
     const isDisconnected = (): boolean => this.isDisconnected;
     try {
-      return await this.track(
-        use({ service: this.service, logger: this.logger, wait, stop, isDisconnected }, settings),
-      );
+      return await this.track(use({ service, joins, logger, wait, stop, isDisconnected }, request));
     } finally {
       wait.end();
     }
+  }
+
+  /** Waits for a lock or a permit, and runs `work` under it. */
+  private runLocked<T>(operation: string, locking: Locking, request: LockRequest, work: Work<T>): Promise<T> {
+    // There is always a holder, because the request does not have `ifFree`.
+    const run = async (held: Work<T>): Promise<T> => (await Holder.acquire(locking, request))!.run(held);
+    return this.spans.lock(operation, request.name, work, run);
   }
 
   /**

@@ -1,9 +1,10 @@
 /** Service discovery. Each instance has a key under a lease, with a random name and its address as the value. */
 
-import { type CallOptions, type CloseOptions, type Limit, pause, QuorateError } from "@quorate/calls";
+import { type CallOptions, type CloseOptions, type Limit, notify, pause, QuorateError } from "@quorate/calls";
 import { checkFunction } from "@quorate/kernel";
 
 import { closable } from "./closable.ts";
+import type { ConnectionMonitor } from "./connection-state.ts";
 import { checkKey } from "./keys.ts";
 import { type Following, LiveMap } from "./live-map.ts";
 import type { Session } from "./service.ts";
@@ -32,7 +33,7 @@ export interface Registration {
 
 /** The current instances of a service. */
 export interface Discovery {
-  /** The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. */
+  /** The registered addresses, sorted and without duplicates. During an outage, and for five seconds after it, no address leaves the list. */
   readonly addresses: readonly string[];
   /**
    * Stops updating the list.
@@ -56,6 +57,11 @@ interface Instance {
 }
 
 const RETRY_MS = 500;
+/**
+ * How long after an outage a vanished address stays in the list. Servers that wake up from a freeze expire all leases at once, and
+ * healthy instances need a moment to register again.
+ */
+const RECOVERY_MS = 5000;
 
 export async function register(
   client: Registering,
@@ -92,9 +98,14 @@ export async function register(
       await pause(1000 * ttlSeconds, { signal: lease.signal, isBackground: true });
       if (isOver()) break;
       try {
-        if (lease.signal.aborted) instance = await add();
-        // Another client may have deleted the key.
-        else if ((await client.service.read(key)).entries.length === 0) await lease.put(key, address);
+        if (lease.signal.aborted) {
+          // The servers may still have the old lease, so end it only when the address is listed under a new one.
+          instance = await add();
+          await lease.end();
+        } else if ((await client.service.read(key)).entries.length === 0) {
+          // Another client has deleted the key.
+          await lease.put(key, address);
+        }
         trouble.succeeded();
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
@@ -116,32 +127,50 @@ export async function register(
 
 export async function discover(
   client: Following,
+  monitor: ConnectionMonitor,
   name: string,
   onChange: (addresses: readonly string[]) => void,
   limit: Limit | undefined,
 ): Promise<Discovery> {
   checkFunction("onChange", onChange);
-  const read = (): readonly string[] => Object.freeze([...new Set(live.values())].toSorted());
+  const prefix = prefixOf(name);
   let addresses: readonly string[] | undefined;
+  /** Updates the list again while it has addresses that are no longer registered. */
+  let timer: NodeJS.Timeout | undefined;
   const update = (): void => {
     const before = addresses;
     // The caller has not been given the initial list yet. That list will include this change, so there is nothing to
     // report.
     if (before === undefined) return;
-    const now = read();
+    const registered = new Set(live.values());
+    const kept = monitor.calmMs < RECOVERY_MS ? before.filter((address) => !registered.has(address)) : [];
+    clearTimeout(timer);
+    if (kept.length > 0) timer = setTimeout(update, RETRY_MS).unref();
+    const now = listOf([...registered, ...kept]);
     if (now.length === before.length && now.every((each, index) => each === before[index])) return;
     addresses = now;
-    // Pass the result on, so that the map can log it if the listener is async and rejects.
-    return onChange(now);
+    notify(client.logger, `the listener for "${prefix}"`, () => onChange(now));
   };
-  const live = await LiveMap.open(client, prefixOf(name), update, limit);
-  addresses = read();
+  const live = await LiveMap.open(client, prefix, update, limit);
+  addresses = listOf(live.values());
+  // The monitor pings the cluster only while somebody observes it.
+  const stopObserving = monitor.observe(({ type }) => type === "closed" && clearTimeout(timer));
+  const discovery = closable(() => {
+    stopObserving();
+    clearTimeout(timer);
+    return live.close();
+  });
+  if (limit?.signal.aborted === true) void discovery.close();
   return {
     get addresses() {
       return addresses!;
     },
-    ...closable(() => live.close()),
+    ...discovery,
   };
+}
+
+function listOf(addresses: Iterable<string>): readonly string[] {
+  return Object.freeze([...new Set(addresses)].toSorted());
 }
 
 function prefixOf(name: string): string {

@@ -46,6 +46,12 @@ test("the machine's time zone has no effect", async (t) => {
   assert.equal(await dueInBerlin("30 2 * * *", "2027-03-14", 2), "14T01:30 15T01:30");
 });
 
+test("a step may follow a number, as in Spring", async () => {
+  const schedule = await readSchedule({ cron: "0 10/20 8-20 * * *" });
+  assert.equal(schedule.next(Date.parse("2027-03-14T08:10Z")), Date.parse("2027-03-14T08:30Z"));
+  assert.equal(schedule.next(Date.parse("2027-03-14T20:50Z")), Date.parse("2027-03-15T08:10Z"));
+});
+
 test("missed runs are counted, but no further than 1,000", async () => {
   const schedule = await readSchedule({ cron: "* * * * * *" });
   assert.equal(schedule.countBetween(1e12, 1e12 + 5000), 4);

@@ -67,7 +67,9 @@ async function cronSchedule(schedule: CronSchedule): Promise<Schedule> {
   let times: Cron;
   try {
     // With `no-wildcard`, a list of times such as `30 2,14 * * *` also runs once at each of them when the clocks change.
-    times = new library!.Cron(cron, { timezone: timeZone, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" });
+    // `sloppyRanges` accepts a step after a number, such as `0/5`, which Spring and Quartz use.
+    const rules = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard", sloppyRanges: true } as const;
+    times = new library!.Cron(cron, { timezone: timeZone, ...rules });
   } catch (cause) {
     throw new RangeError(`"${cron}" is not a cron expression (${(cause as Error).message})`, { cause });
   }

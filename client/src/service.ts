@@ -1,11 +1,12 @@
 /**
- * The interface between the client and a backend (etcd, ZooKeeper or Chubby). The rest of the client is the same for
+ * The interface between the client and a backend (etcd or ZooKeeper). The rest of the client is the same for
  * all of them.
  */
 
-import { type Limit, QuorateError } from "@quorate/calls";
+import type { Limit } from "@quorate/calls";
 
 import type { Entry, Keys } from "./keys.ts";
+import type { Mode, Place } from "./queue.ts";
 import type { Trouble } from "./trouble.ts";
 
 /** The result of reading a key or a prefix. */
@@ -26,36 +27,23 @@ export interface Condition {
   readonly revision: number;
 }
 
-/** What the service needs in order to verify that a session still holds a lock. */
-export interface HeldLock {
-  /** The fencing token, which is higher for each later holder. */
-  readonly token: number;
-  readonly proof: string;
-}
-
 /**
  * Changes that are applied atomically. A deletion by prefix must be the only change and have no conditions, and it
- * leaves lock keys alone.
+ * leaves the locks alone.
  */
 export interface Commit {
   readonly changes: readonly KeyChange[];
   readonly conditions?: readonly Condition[];
   /** A lock that must still be held when the changes are applied. */
-  readonly place?: HeldLock | undefined;
+  readonly place?: Place | undefined;
 }
 
 export type Committed =
   /** The changes were applied. `deleted` is the number of keys that were deleted. */
   | { readonly type: "committed"; readonly revision: number; readonly deleted: number }
   | { readonly type: "conflict" }
-  /** The lock is no longer held. `isPartial` is true if a deletion by prefix had already removed some keys. */
-  | { readonly type: "lost"; readonly isPartial?: boolean };
-
-/** Marks an error's outcome as `unknown`, for a deletion by prefix that failed after it had removed some keys. */
-export function afterPart(error: unknown): unknown {
-  const isCertain = error instanceof QuorateError && error.outcome === "never";
-  return isCertain ? new QuorateError(error.code, error.message, "unknown") : error;
-}
+  /** The lock is no longer held. */
+  | { readonly type: "lost" };
 
 /** A change of a key. */
 export interface Change {
@@ -97,39 +85,37 @@ export interface ClusterMember {
   readonly urls: readonly string[];
 }
 
-export interface LockRequest {
+/** A request for an entry in a lock's queue, which queue.ts describes. */
+export interface LockRequest extends Mode {
   readonly name: string;
-  /** Text that other clients can read from the lock. */
+  /** Text that other clients can read from the entry. */
   readonly value: string;
-  readonly isShared: boolean;
-  /** Whether to fail as `busy` instead of waiting. */
+  /** Whether to add the entry only if it would hold the lock at once. Such a request always has one permit. */
   readonly ifFree: boolean;
+  /** How long the place stays valid without a renewal. */
+  readonly ttlSeconds: number;
+  /** How much longer the entry stays in the queue after it has expired or was broken, unless it is released. */
   readonly lockDelayMs: number;
-  /** Cancels the wait for the lock. Once it has aborted, the result of the request is ignored. */
-  readonly signal: AbortSignal;
-  /** Called when the request has to wait for another client. It is only set if the wait has a timeout. */
-  readonly onBusy?: (() => void) | undefined;
 }
+
+/** Is told why an attempt has failed, so that a call that runs out of time can give the reason. */
+export type OnFailure = (error: unknown) => void;
 
 /** A lock that is in use. */
 export interface LockStatus {
   readonly name: string;
   readonly isShared: boolean;
-  /**
-   * The current holders. `id` is the holder's key in the queue, or its session on Chubby. During a lock-delay on
-   * Chubby, the list is empty.
-   */
+  /** The number of permits of a semaphore, and 1 for a lock. */
+  readonly permits: number;
+  /** The current holders. `id` is the key of the holder's entry. During the lock-delay of a broken lock, the list is empty. */
   readonly holders: readonly { readonly id: string; readonly token: number; readonly value: string }[];
-  /** Number of clients that are waiting for the lock. */
+  /** Number of calls that are waiting for the lock. */
   readonly waiting: number;
 }
 
-/**
- * A lease that can hold a lock. An aborted signal does not release the lock, because the work may still be running.
- * Only `end` releases it before it expires.
- */
+/** A lease for the application's keys. */
 export interface Session {
-  /** Aborts when the session ends, or when it may have expired. */
+  /** Aborts when the session ends, or when it may have expired. Only `end` deletes its keys before it expires. */
   readonly signal: AbortSignal;
   /** Whether the session is certainly still valid, according to the clock. */
   readonly isCertain: boolean;
@@ -137,11 +123,6 @@ export interface Session {
   put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number>;
   /** Ends the session and deletes its keys. It never rejects: if no node answers, the session expires. */
   end(): Promise<void>;
-  /**
-   * Waits for the lock, behind the sessions that have asked before. The session's signal aborts if the lock is taken away.
-   * @throws QuorateError `lost` if the session ends meanwhile
-   */
-  acquire(request: LockRequest): Promise<HeldLock>;
 }
 
 /**
@@ -151,8 +132,6 @@ export interface Session {
 export interface Service {
   /** Whether {@link read} can return the state of an earlier revision. */
   readonly hasSnapshots: boolean;
-  /** Whether the servers enforce lock-delays. Otherwise the clients do. */
-  readonly hasLockDelay: boolean;
   /**
    * Reads a key or a prefix.
    * @param revision - The revision to read at. The default is the current one, which is also used if the backend has no
@@ -161,24 +140,32 @@ export interface Service {
    */
   read(keys: Keys, revision?: number, limit?: Limit): Promise<State>;
   commit(commit: Commit, limit?: Limit): Promise<Committed>;
+  /** Opens a session, which the client renews in the background. */
+  openSession(ttlSeconds: number, limit?: Limit): Promise<Session>;
   /**
-   * Opens a session, which the client renews in the background.
-   * @param graceSeconds - Extra time for which the servers keep an unrenewed session after `ttlSeconds` has passed.
+   * Adds an entry at the end of a lock's queue, and keeps renewing it until its place is released. It resolves as soon as the entry
+   * exists, whether or not it holds the lock yet. Concurrent requests may join in any order. Nothing that the backend does for a
+   * place has to keep the process alive.
+   * @returns Undefined if `ifFree` is set and the entry would have had to wait.
+   * @throws QuorateError `unavailable` or `lost` if another request may succeed. After any error, the backend sees to it that no
+   *   entry stays behind, even if the request reaches a server later.
    */
-  openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session>;
+  enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined>;
   locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]>;
+  /** Takes a lock from its current holders, and returns their number. Their commits fail from then on. */
+  breakLock(name: string, limit?: Limit): Promise<number>;
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
    * Yields the current keys under a prefix, and then either changes or complete new states, until the signal aborts.
-   * After the first result it throws no QuorateError, and (except on Chubby) no longer keeps the process alive.
+   * After the first result it throws no QuorateError, and no longer keeps the process alive.
    */
   follow(prefix: string, options: LiveOptions): AsyncGenerator<State | Batch, void, undefined>;
   members(limit?: Limit): Promise<readonly ClusterMember[]>;
   /** Succeeds if the cluster is serving requests. It stops retrying once the signal has aborted. */
   ping(signal: AbortSignal): Promise<void>;
   /**
-   * Closes the connections, so that pending calls fail. A session that has not been ended is neither ended nor renewed. It
+   * Closes the connections, so that pending calls fail. A place that has not been released is neither released nor renewed. It
    * expires, because work may still be running under its lock.
    */
   close(): Promise<void>;

@@ -5,7 +5,6 @@ import type { ClientTls } from "@quorate/calls";
 import type { Addresses } from "./addresses.ts";
 import type { Link } from "./etcd/endpoints.ts";
 import { Etcd } from "./etcd/etcd.ts";
-import { ChubbyService } from "./chubby/chubby.ts";
 import type { Service } from "./service.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
@@ -28,7 +27,5 @@ export function serviceAt(
       return new Etcd({ ...common, link });
     case "zookeeper":
       return new ZooKeeper({ ...common, chroot });
-    case "chubby":
-      return new ChubbyService(common);
   }
 }

@@ -5,7 +5,7 @@ import type { QuorateError } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
 /** The least time between two warnings about the same activity. */
-const REPEAT_MS = 60_000;
+export const REPEAT_MS = 60_000;
 
 /** Logs that a background activity keeps failing, at most once a minute, and then that it has recovered. */
 export class Trouble {

@@ -44,7 +44,7 @@ export class Validity {
     if (this.signal.aborted) return;
     this.until = askedAt + ttlMs * CERTAIN;
     clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.end(), this.leftMs).unref();
+    this.timer = setTimeout(() => this.end(), Math.max(0, this.leftMs)).unref();
   }
 
   end(): void {

@@ -5,7 +5,6 @@ import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
 import { closable } from "./closable.ts";
 import type { Keys } from "./keys.ts";
-import { isData } from "./queue.ts";
 import type { Batch, Change, Service } from "./service.ts";
 import { anyOf } from "./signals.ts";
 
@@ -78,7 +77,7 @@ async function* changesOf(
     for (let changes: readonly Change[] | undefined = first; changes; changes = (await batches.next()).value?.changes) {
       for (const change of changes) {
         if (signal.aborted) return;
-        if (isData(change)) yield change;
+        yield change;
       }
     }
   } finally {

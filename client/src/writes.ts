@@ -1,14 +1,16 @@
 /** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
-import { type CallOptions, hasCode, type Limit, type QuorateError } from "@quorate/calls";
+import { type CallOptions, hasCode, type Limit } from "@quorate/calls";
 import { checkFunction, refuseOptions } from "@quorate/kernel";
 
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
-import { checkDataKey } from "./queue.ts";
-import type { Committed, Condition, KeyChange, HeldLock, Service, State } from "./service.ts";
+import { checkDataKey } from "./lock-keys.ts";
+import type { Place } from "./queue.ts";
+import type { Committed, Condition, KeyChange, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
 import { withLimit } from "./signals.ts";
+import { lostLock } from "./validity.ts";
 
 /**
  * The reads and writes of a transaction. Its writes are applied atomically at the end, or not at all. The
@@ -42,12 +44,10 @@ export interface Transaction {
 
 /** The lock under which changes are made. */
 export interface Guard {
-  readonly place: HeldLock;
-  /**
-   * Called when a server reports that the lock is lost, and returns the error to throw. `isPartial` is true if some
-   * changes were already applied.
-   */
-  readonly onLost: (isPartial: boolean) => QuorateError;
+  readonly name: string;
+  readonly place: Place;
+  /** Whether the client already knows that the lock is lost, so that no server need be asked. */
+  readonly isLost: () => boolean;
 }
 
 interface Observed {
@@ -129,9 +129,14 @@ export class Writes {
   ): Promise<Success | undefined> {
     for (const change of changes) if (change.type === "put") checkDataKey(change.key);
     const { guard } = this;
+    // During a lock-delay, the servers may still have the entry of a lock that the client has given up.
+    if (guard?.isLost() === true) throw lostLock(guard.name);
     const result = await this.service.commit({ changes, conditions, place: guard?.place }, limit);
-    // Only a commit under a lock can report `lost`, so `guard` is defined.
-    if (result.type === "lost") throw guard!.onLost(result.isPartial === true);
+    if (result.type === "lost") {
+      // Only a commit under a lock can report `lost`, so `guard` is defined.
+      guard!.place.lose();
+      throw lostLock(guard!.name);
+    }
     return result.type === "committed" ? result : undefined;
   }
 }

@@ -5,6 +5,7 @@ import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
 import { testEnsemble } from "./suites/ensembles.fixture.ts";
 import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
+import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { sharedZooKeeper, startZooKeeperEnsemble } from "./suites/servers.fixture.ts";
 
@@ -12,6 +13,7 @@ const startZooKeeper = sharedZooKeeper();
 testKeys("ZooKeeper", startZooKeeper);
 testLiveMaps("ZooKeeper", startZooKeeper);
 testLocks("ZooKeeper", startZooKeeper);
+testQueues("ZooKeeper", startZooKeeper);
 testRecipes("ZooKeeper", startZooKeeper);
 testEnsemble("ZooKeeper", startZooKeeper);
 testRecipeFaults("ZooKeeper", startZooKeeperEnsemble);

@@ -21,9 +21,16 @@ import {
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
-import { type CallStatus, type Dial, GrpcConnection, type GrpcStream } from "@quorate/grpc/client";
+import {
+  type CallStatus,
+  type Dial,
+  GrpcConnection,
+  type GrpcStream,
+  type GrpcUnaryMethod,
+} from "@quorate/grpc/client";
 
 import { adviceFor } from "../addresses.ts";
+import type { OnFailure } from "../service.ts";
 
 export interface EndpointsOptions {
   /** The nodes' addresses, as `host:port`. */
@@ -58,10 +65,17 @@ export interface CallOptions {
   readonly limit?: Limit | undefined;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
+  /** Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself. */
+  readonly onFailure?: OnFailure;
 }
 
-/** Sends unary calls. It is either {@link Endpoints} itself, or its view for one call of the application. */
-export type Caller = Pick<Endpoints, "call">;
+/** What a unary call needs of a method. The codecs in txn.ts offer no more than this. */
+export interface UnaryMethod<Request, Response> extends GrpcUnaryMethod<Request, Response> {
+  readonly isRead: boolean;
+  readonly request: GrpcUnaryMethod<Request, Response>["request"] & {
+    readonly create: (fields: Partial<Request>) => Request;
+  };
+}
 
 /** An open connection, with the metadata for its calls. */
 interface Route {
@@ -75,12 +89,14 @@ interface Route {
 /** A gRPC stream. Call `leave` if its node stops serving, so that later calls go to another node. */
 export interface OpenStream<Request, Response> extends GrpcStream<Request, Response> {
   readonly leave: () => void;
+  /** Whether the stream's connection still takes calls. It does not after any call has given up on its node. */
+  readonly isCurrent: () => boolean;
 }
 
 const CONNECT_MS = 2000;
 /**
  * A connection is replaced after this many streams, because servers limit the open streams and the stream resets per
- * connection. Each lock uses a watch stream, which ends with a reset.
+ * connection. Each watch uses a stream, which ends with a reset.
  */
 const STREAMS = 1000;
 /** With this metadata, a node that has no leader rejects a call before executing anything. */
@@ -123,22 +139,16 @@ export class Endpoints {
     return this.options.timeoutMs;
   }
 
-  /** Returns a view whose requests all obey `limit`. */
-  within(limit: Limit | undefined): Caller {
-    if (limit === undefined) return this;
-    return { call: (method, fields, options) => this.call(method, fields, { ...options, limit }) };
-  }
-
   /**
    * Sends a unary call, and retries it on other nodes where that is safe.
    * @throws QuorateError if the call is refused or no node serves it in time.
    */
   async call<Request, Response>(
-    method: EtcdMethod<Request, Response>,
+    method: UnaryMethod<Request, Response>,
     fields: Partial<Request>,
     options: CallOptions = {},
   ): Promise<Response> {
-    const { mayRepeat = method.isRead, isBackground = false, signal, limit } = options;
+    const { mayRepeat = method.isRead, isBackground = false, signal, limit, onFailure } = options;
     const { timeoutMs = requestMs(this.options.timeoutMs, limit) } = options;
     const message = method.request.create(fields);
     const deadline = performance.now() + timeoutMs;
@@ -159,7 +169,7 @@ export class Endpoints {
       isUnknown ||= type === "unknown";
       throw new NodeFailure(type, reason);
     };
-    return this.connections.run(attempt, { effect, deadline, isBackground, signal }, limit);
+    return this.connections.run(attempt, { effect, deadline, isBackground, signal, onFailure }, limit);
   }
 
   /**
@@ -176,7 +186,7 @@ export class Endpoints {
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
     if (++route.streams === STREAMS) this.connections.replace(route);
-    return { ...stream, leave: () => this.connections.leave(route) };
+    return { ...stream, leave: () => this.connections.leave(route), isCurrent: () => route.connection.isOpen };
   }
 
   backoff(): Backoff {

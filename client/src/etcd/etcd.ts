@@ -4,6 +4,7 @@ import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
 import type { Keys } from "../keys.ts";
+import type { Place } from "../queue.ts";
 import type {
   Batch,
   ClusterMember,
@@ -11,50 +12,55 @@ import type {
   Committed,
   FollowOptions,
   LiveOptions,
+  LockRequest,
   LockStatus,
+  OnFailure,
   Service,
   Session,
   State,
 } from "../service.ts";
-import { deletePrefix } from "./delete-prefix.ts";
+import { commit } from "./commit.ts";
 import { type CallOptions, Endpoints, type EndpointsOptions } from "./endpoints.ts";
-import { readLocks } from "./lock-queue.ts";
-import { entryOf, isAt, operationOf, rangeOf } from "./messages.ts";
+import { breakLock, readLocks } from "./lock-status.ts";
+import { EtcdLocks } from "./locks.ts";
+import { entryOf, rangeOf } from "./messages.ts";
 import { openSession } from "./session.ts";
-import { transact } from "./transaction.ts";
 import { follow } from "./watch.ts";
 
 const RETRY_MS = 1000;
 
 export class Etcd implements Service {
-  readonly hasLockDelay = false;
   readonly hasSnapshots = true;
   private readonly endpoints: Endpoints;
+  private readonly ownLocks: EtcdLocks;
 
   constructor(options: EndpointsOptions) {
     this.endpoints = new Endpoints(options);
+    this.ownLocks = new EtcdLocks(this.endpoints);
   }
 
   read(keys: Keys, revision = 0, limit?: Limit): Promise<State> {
     return this.range(keys, revision, { limit });
   }
 
-  async commit({ changes, conditions = [], place }: Commit, limit?: Limit): Promise<Committed> {
-    const caller = this.endpoints.within(limit);
-    const [first] = changes;
-    if (first?.type === "delete" && typeof first.keys !== "string") {
-      return deletePrefix(caller, first.keys.prefix, place);
-    }
-    const unchanged = conditions.map(({ key, revision }) => isAt("modRevision", key, revision));
-    return transact(caller, unchanged, changes.map(operationOf), place);
+  commit(changes: Commit, limit?: Limit): Promise<Committed> {
+    return commit(this.endpoints, changes, limit);
   }
 
-  openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session> {
-    return openSession(this.endpoints, ttlSeconds, graceSeconds, limit);
+  openSession(ttlSeconds: number, limit?: Limit): Promise<Session> {
+    return openSession(this.endpoints, ttlSeconds, 0, { limit });
+  }
+
+  enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined> {
+    return this.ownLocks.enqueue(request, onFailure);
   }
 
   locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
-    return readLocks(this.endpoints.within(limit), names);
+    return readLocks(this.endpoints, names, limit);
+  }
+
+  breakLock(name: string, limit?: Limit): Promise<number> {
+    return breakLock(this.endpoints, name, limit);
   }
 
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined> {
@@ -103,6 +109,7 @@ export class Etcd implements Service {
   }
 
   close(): Promise<void> {
+    this.ownLocks.close();
     return this.endpoints.close();
   }
 

@@ -1,40 +1,43 @@
-/**
- * Implements a session as an etcd lease. Its locks are queues of keys under the lock's name, compatible with `etcdctl
- * lock`, `etcdctl elect` and etcd's Go library.
- */
+/** Implements a session as an etcd lease. The client's locks use such leases too. */
 
 import { type Limit, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
-import type { LockRequest, HeldLock, Session } from "../service.ts";
+import { bytesOfValue } from "../keys.ts";
+import type { Session } from "../service.ts";
 import { lostLease, Validity } from "../validity.ts";
-import type { Endpoints } from "./endpoints.ts";
-import { enterQueue } from "./lock-queue.ts";
-import { putOf } from "./messages.ts";
+import type { CallOptions, Endpoints } from "./endpoints.ts";
+import { binaryKey, TXN } from "./txn.ts";
 
 const RENEWALS = 3;
 const REVOKE_MS = 2000;
 
+/** @param graceSeconds - Extra time for which the servers keep the lease after the client has given it up. */
 export async function openSession(
   endpoints: Endpoints,
   ttlSeconds: number,
   graceSeconds: number,
-  limit?: Limit,
-): Promise<Session> {
+  callOptions: CallOptions,
+): Promise<EtcdSession> {
   let askedAt = 0;
   // The lease counts from the attempt that created it, because earlier attempts may have taken longer than its TTL.
-  const options = { mayRepeat: true, limit, onSend: () => void (askedAt = performance.now()) };
+  const options = { ...callOptions, mayRepeat: true, onSend: () => void (askedAt = performance.now()) };
   // Let the server choose the lease's id. A retry may then create a second lease, but the unused one is empty and
   // simply expires. If all attempts shared one id, a delayed attempt could revive the lease after it had ended.
   const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds + graceSeconds }, options);
   return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt);
 }
 
-class EtcdSession implements Session {
-  private readonly id: string;
+/** Whether a server has refused a write because its lease does not exist. */
+export function isLeaseGone(error: unknown): boolean {
+  return error instanceof QuorateError && error.message.includes("lease not found");
+}
+
+export class EtcdSession implements Session {
+  readonly id: string;
   private readonly endpoints: Endpoints;
   private readonly ttlMs: number;
-  private readonly validity = new Validity();
+  readonly validity: Validity = new Validity();
   private revoked: Promise<void> | undefined;
   private renewing: NodeJS.Timeout | undefined;
 
@@ -56,20 +59,14 @@ class EtcdSession implements Session {
 
   async put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number> {
     if (!this.isCertain) throw lostLease();
-    const success = [putOf(key, value, this.id)];
+    const put = { type: "put", key: binaryKey(key), value: bytesOfValue(value), lease: this.id } as const;
     try {
-      const fields = { compare: [], success, failure: [] };
-      const { header } = await this.endpoints.call(METHODS.txn, fields, { limit });
-      return header?.revision ?? 0;
+      return (await this.endpoints.call(TXN, { success: [put] }, { limit })).revision;
     } catch (error) {
-      if (!(error instanceof QuorateError && /lease not found/.test(error.message))) throw error;
+      if (!isLeaseGone(error)) throw error;
       this.validity.end();
       throw lostLease();
     }
-  }
-
-  acquire(request: LockRequest): Promise<HeldLock> {
-    return enterQueue(this.endpoints, request, this.id, this.validity);
   }
 
   end(): Promise<void> {
@@ -82,7 +79,7 @@ class EtcdSession implements Session {
   private renewed(askedAt: number): void {
     this.validity.renew(askedAt, this.ttlMs);
     const next = askedAt + this.ttlMs / RENEWALS - performance.now();
-    this.renewing = setTimeout(() => void this.renew(), next).unref();
+    this.renewing = setTimeout(() => void this.renew(), Math.max(0, next)).unref();
   }
 
   private async renew(): Promise<void> {

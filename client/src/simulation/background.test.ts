@@ -95,3 +95,72 @@ test("after close has timed out, a leadership is neither handed over nor renewed
     // The TTL was rounded up to 9 s.
     assert.ok(waitedMs > 8500 && waitedMs < 11_000, `the next leader began after ${waitedMs} ms`);
   }));
+
+test("jobs that are due at the same time spread over the instances", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const signal = AbortSignal.timeout(30_000);
+    const runs = [0, 0, 0];
+    const jobs = runs.flatMap((_, instance) => {
+      const q = cluster.connect();
+      return ["a", "b", "c"].map((name) => q.every(name, 1000, () => runs[instance]!++, { signal }));
+    });
+    await Promise.all(jobs);
+    assert.ok(Math.min(...runs) > 10, runs.join());
+  }));
+
+test("all instances log a run that hangs, once a minute, and with maxRunMs the job goes on", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const loggers = [new RecordingLogger(), new RecordingLogger()];
+    let runs = 0;
+    const work = (): unknown => ++runs === 1 && new Promise(() => {});
+    for (const logger of loggers) void cluster.connect({ logger }).every("report", 10_000, work, { maxRunMs: 95_000 });
+    await pause(90_000);
+    const overdue = loggers.map(({ lines }) => lines.filter((line) => line.includes("report is overdue")).length);
+    assert.deepEqual([runs, overdue], [1, [2, 2]]);
+    await pause(12_000);
+    assert.equal(runs, 3);
+  }));
+
+for (const [outageMs, ttlMs] of [
+  [4000, 2000],
+  [12_000, 10_000],
+  [60_000, 10_000],
+] as const) {
+  test(`discovery keeps its addresses while all servers are frozen for ${outageMs} ms, and then drops a dead one`, () =>
+    simulate({ seeds: 3, faults: [] }, async ({ cluster, host }) => {
+      for (const address of ["a", "b"]) await cluster.connect().register("web", address, { ttlMs });
+      const dying = host("dying", () =>
+        cluster
+          .connect()
+          .register("web", "c", { ttlMs })
+          .then(() => pause(1e6)),
+      );
+      await pause(1000);
+      const lists: string[] = [];
+      const web = await cluster.connect().discover("web", (addresses) => lists.push(addresses.join()));
+      assert.equal(web.addresses.join(), "a,b,c");
+      dying.crash();
+      for (const name of cluster.nodes) cluster.pause(name);
+      await pause(outageMs);
+      cluster.heal();
+      await pause(30_000);
+      assert.deepEqual(lists, ["a,b"]);
+    }));
+}
+
+test("a free lock takes two writes, and all permits of a semaphore are in use at once", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const q = cluster.connect();
+    const before = await q.put("invoices/1", "");
+    await q.lock("invoices", () => {});
+    assert.equal(await q.put("invoices/2", ""), before + 3);
+    let [inside, most] = [0, 0];
+    const work = async (): Promise<void> => {
+      most = Math.max(most, ++inside);
+      await pause(100);
+      inside--;
+    };
+    const startMs = Date.now();
+    await Promise.all(Array.from({ length: 100 }, () => q.semaphore("pool", 50, work)));
+    assert.ok(most === 50 && Date.now() - startMs < 300, `${most} permits, ${Date.now() - startMs} virtual ms`);
+  }));

@@ -1,11 +1,12 @@
 /**
- * Bugs that the client once had. `bugs.long.test.ts` puts each one back, and expects a recipe's simulation to find it.
+ * Bugs that the client once had, or that its design invites. `bugs.long.test.ts` plants each one, and expects a recipe's simulation to
+ * find it.
  *
  * This module is also a hook for Node's module loader, which edits the compiled client as it is loaded. The shipped client
  * therefore needs no switches for tests.
  */
 
-import type { InitializeHook, LoadHook } from "node:module";
+import type { InitializeHook, LoadHook, ResolveHook } from "node:module";
 
 import type { RECIPES } from "./recipes.fixture.ts";
 
@@ -22,11 +23,50 @@ interface PastBug {
 
 export const BUGS: readonly PastBug[] = [
   {
-    sentence: "a data key below a lock's name blocks the lock for good",
-    fixedIn: "dd018318",
-    edit: ["etcd/lock-queue.js", 'return (lease !== "" &&', "return ("],
-    recipe: "lock",
-    symptom: /never became true that every host has had its turn/,
+    sentence: "a request that arrives after its call has given up leaves an entry for as long as the client lives",
+    edit: ["etcd/locks.js", "!this.keys.isTaken(key)", "false"],
+    recipe: "sharing",
+    symptom: /never became true that (all locks are free|every host has ended its calls)/,
+  },
+  {
+    sentence: "a call that is cancelled before its answer arrives leaves an entry for as long as the client lives",
+    edit: ["lock.js", "(place) => place?.release()", "() => {}"],
+    recipe: "sharing",
+    symptom: /never became true that (all locks are free|every host has ended its calls)/,
+  },
+  {
+    sentence: "a delayed deletion removes the entry of a later call, which has the same key",
+    edit: ["etcd/entry-keys.js", "this.id = randomId();", ""],
+    recipe: "sharing",
+    symptom: /a call has lost a lock that nobody has broken/,
+  },
+  {
+    sentence: "breaking a lock revokes its lease, and with it the client's other locks",
+    edit: [
+      "etcd/lock-status.js",
+      "const key = binaryOf(kv.key);",
+      "const key = binaryOf(kv.key); await endpoints.call(METHODS.leaseRevoke, { id: lease }).catch(() => {});",
+    ],
+    recipe: "breaking",
+    symptom: /a host has lost a lock that nobody has broken/,
+  },
+  {
+    sentence: "a client gives up its shared lease when one of its locks is broken",
+    edit: ["etcd/locks.js", "return !wasBroken;", "if (wasBroken) void lease.session.end(); return !wasBroken;"],
+    recipe: "breaking",
+    symptom: /a host has lost a lock that nobody has broken/,
+  },
+  {
+    sentence: "two calls join one queue in one transaction, and so get the same token",
+    edit: ["etcd/batches.js", "index + 1", "index"],
+    recipe: "semaphore",
+    symptom: /a token was given out twice/,
+  },
+  {
+    sentence: "a semaphore admits one holder too many",
+    edit: ["queue.js", "< entry.permits", "<= entry.permits"],
+    recipe: "semaphore",
+    symptom: /has a new holder|another holder began/,
   },
   {
     sentence: "a lock that is lost during its work claims that nothing was written",
@@ -45,7 +85,7 @@ export const BUGS: readonly PastBug[] = [
   {
     sentence: "lead gives up for good if its lease expires before it joins the queue",
     fixedIn: "de011fd2",
-    edit: ["etcd/lock-queue.js", "isExpired ? lostLock(this.name) : error", "error"],
+    edit: ["etcd/locks.js", "!isLeaseGone(error)", "true"],
     recipe: "lead",
     symptom: /lease not found/,
   },
@@ -58,7 +98,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a scheduled run begins although its leader was replaced during a pause",
-    edit: ["every.js", "!isStillHeld(leader)", "false"],
+    edit: ["every.js", "!holder.isHeld", "false"],
     recipe: "every",
     symptom: /work began under/,
   },
@@ -75,6 +115,12 @@ let planted: PastBug;
 
 export const initialize: InitializeHook<number> = (index) => {
   planted = BUGS[index]!;
+};
+
+/** The bundled package has its own copy of the client, which no edit would reach. So load the package's compiled files instead. */
+export const resolve: ResolveHook = (specifier, context, next) => {
+  const compiled = new URL("../../../package/dist/entries/testing.js", import.meta.url);
+  return next(specifier === "quorate/testing" ? compiled.href : specifier, context);
 };
 
 export const load: LoadHook = async (url, context, next) => {

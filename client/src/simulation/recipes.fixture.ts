@@ -20,15 +20,18 @@ import {
   tolerate,
   TTL_MS,
 } from "./scenario.fixture.ts";
+import { breaking, sharing } from "./shared-lease.fixture.ts";
 
-export const RECIPES = { lock, semaphore, lead, every, register, live } satisfies Record<string, Scenario>;
+export const RECIPES = { lock, semaphore, sharing, breaking, lead, every, register, live } satisfies Record<
+  string,
+  Scenario
+>;
 
 /** Hosts number their orders under a lock. They read the counter without a transaction, so only fencing protects it. */
 async function lock(context: TestContext): Promise<void> {
   const holders = new Holders();
   const numbers = new Set<number>();
   const takeNumber = async (q: Quorate, held: Lock): Promise<void> => {
-    // The counter's key begins with the lock's name, like the keys of the lock's queue.
     const number = Number((await q.get("orders/last")) ?? 0) + 1;
     await held.put("orders/last", String(number));
     assert.ok(!numbers.has(number), `two holders have written the number ${number}`);
@@ -48,15 +51,18 @@ async function lock(context: TestContext): Promise<void> {
   });
 }
 
-/** Hosts share two permits. Each permit is checked like a lock, so at most two hosts can work at a time. */
+/** Hosts share three permits, and each asks for several at once. */
 async function semaphore(context: TestContext): Promise<void> {
-  const holders = new Holders();
-  await takeTurns(context, holders, (q) =>
-    holders.hold(
-      (work) => q.semaphore("pool", 2, work, { ttlMs: TTL_MS, timeoutMs: pick(undefined, undefined, 300, 5000) }),
-      ({ name }) => assert.match(name, /^pool\/permit-[12]$/),
-    ),
-  );
+  const holders = new Holders(3);
+  await takeTurns(context, holders, async (q) => {
+    const options = { ttlMs: TTL_MS, timeoutMs: pick(undefined, undefined, 300, 5000) };
+    const use = () =>
+      holders.hold(
+        (work) => q.semaphore("pool", 3, work, options),
+        () => {},
+      );
+    return (await Promise.all([use(), use(), use()])).includes(true);
+  });
 }
 
 /** Hosts lead for a while and step down. `lead` must hide every outage, so any error fails the run. */
@@ -111,7 +117,7 @@ async function every(context: TestContext): Promise<void> {
     holders.begin(run);
     assert.ok(due > last, `the period ${due} ran after the period ${last}`);
     assert.ok(due % periodMs === 0 && due <= Date.now(), `${due} is not a period that has begun`);
-    // A leader can record a run and crash before it begins, so `missed` may be lower than the gap that we see.
+    // A host can record a run and crash before it begins, so `missed` may be lower than the gap that we see.
     assert.ok(missed >= 0 && missed < (due - last) / periodMs, `${missed} periods were not missed`);
     dues.push(due);
     await holders.work(run, pick(5, 300, 1200, 4000));

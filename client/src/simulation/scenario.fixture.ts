@@ -92,8 +92,8 @@ export function loudly<Argument, Result>(
     });
 }
 
-/** Waits until nobody holds or waits for a lock, which shows that no attempt has left its key behind. */
-export function allReleased({ cluster }: TestContext): Promise<void> {
+/** Waits until nobody holds or waits for a lock with a prefix, which shows that no attempt has left its entry behind. */
+export function allReleased({ cluster }: TestContext, prefix = ""): Promise<void> {
   const q = cluster.connect();
-  return eventually("all locks are free", async () => (await q.locks({ prefix: "" })).length === 0);
+  return eventually("all locks are free", async () => (await q.locks({ prefix })).length === 0);
 }

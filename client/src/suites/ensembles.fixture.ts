@@ -22,7 +22,7 @@ export function testEnsemble(server: string, start: StartServer): void {
       await until(() => live.get("zookeeper/a") === "1");
       await q.lock("job", async (lock) => {
         await lock.put("b", "2");
-        assert.equal((await other.tryLock("app/eu/job", () => {})).isAcquired, false);
+        assert.equal((await other.list({ prefix: "app/eu/__quorate/locks/v1/job/" })).length, 1);
         assert.equal((await q.locks({ prefix: "" }))[0]?.name, "job");
       });
       const keys = (await other.list({ prefix: "app" })).map(({ key }) => key);
@@ -71,7 +71,7 @@ export function testEnsemble(server: string, start: StartServer): void {
       await other.lock("abandoned", () => {});
       const work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
         const stop = new AbortController();
-        proxy.loseReplies("abandoned/quorate-lock-");
+        proxy.loseReplies("abandoned/lock-");
         const call = proxy.client.lock("abandoned", () => {}, { ...options, signal: stop.signal });
         await until(async () => (await other.locks("abandoned")).length === 1);
         stop.abort();

@@ -42,7 +42,7 @@ export async function begin(t: TestContext, start: () => Promise<FaultyCluster>)
 export function testFaults(
   server: string,
   start: () => Promise<FaultyCluster>,
-  missing: readonly ("watch" | "members")[] = [],
+  missing: readonly "watch"[] = [],
 ): void {
   if (!missing.includes("watch")) testWatch(server, start);
 
@@ -61,7 +61,7 @@ export function testFaults(
       lease: async () => (await q.lease({ ttlMs: 30_000 })).close(),
       lock: () => q.lock("l", () => "held", { ttlMs: 30_000 }),
       lead: () => q.lead("e", () => "led", { ttlMs: 30_000 }),
-      ...(!missing.includes("members") && { members: () => q.members() }),
+      members: () => q.members(),
     };
     // The calls arrive shortly before and after the crash.
     for (const delayMs of [0, 3, 10]) {

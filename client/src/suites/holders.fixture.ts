@@ -5,30 +5,30 @@ import { once } from "node:events";
 import { test } from "node:test";
 
 import type { Lock, Quorate } from "../index.ts";
-import type { Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
 const tryLock = async (q: Quorate, shared = false) =>
   (await q.tryLock("job", () => {}, { shared })).isAcquired ? "free" : "busy";
 
-export function testHolders(server: string, start: StartServer, queues: Queues): void {
-  test(`${server}: a holder's signal aborts when its lock is removed, and the next holder waits for the lock-delay`, async (t) => {
-    const { address, client } = await start(t);
+export function testHolders(server: string, start: StartServer): void {
+  test(`${server}: a holder's signal aborts when its lock is broken, and the next holder waits for the lock-delay`, async (t) => {
+    const { client } = await start(t);
     const work = async ({ signal }: Lock): Promise<void> => {
-      await Promise.all([once(signal, "abort"), queues.revoke(address, "job")]);
+      await Promise.all([once(signal, "abort"), client().breakLock("job")]);
       assert.equal(await tryLock(client()), "busy");
+      assert.deepEqual((await client().locks("job"))[0]?.holders, []);
     };
     await assert.rejects(client().lock("job", work, { lockDelayMs: 10_000 }), { code: "lost" });
   });
 
   test(`${server}: the lock-delay ends with a release, and also if the work never stops`, async (t) => {
-    const { address, client } = await start(t);
+    const { client } = await start(t);
     const q = client();
     await q.lock("job", () => {}, { lockDelayMs: 10_000 });
     assert.equal(await tryLock(q), "free");
     let next = "";
     const work = async (): Promise<void> => {
-      await queues.revoke(address, "job");
+      await client().breakLock("job");
       next = await q.lock("job", () => "held");
     };
     await assert.rejects(q.lock("job", work, { lockDelayMs: 1000 }), { code: "lost" });
@@ -52,25 +52,16 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
     });
   }
 
-  test(`${server}: locks are listed as locks, and not among the data`, async (t) => {
-    const { client } = await start(t);
-    const q = client();
-    let onPut = (): void => {};
-    const live = await q.live("", (name) => name === "orders/1" && onPut());
+  test(`${server}: locks are listed by name and by prefix, with their holders`, async (t) => {
+    const q = (await start(t)).client();
     const work = async ({ token }: Lock): Promise<void> => {
-      await Promise.all([new Promise<void>((resolve) => (onPut = resolve)), q.put("orders/1", "tea")]);
-      assert.deepEqual([...live.keys()], ["orders/1"]);
-      assert.deepEqual(
-        (await q.list({ prefix: "" })).map(({ key }) => key),
-        ["orders/1"],
-      );
       const locks = await q.locks({ prefix: "orders/" });
       const found = locks.map(({ name, holders: [first] }) => [name, first?.token, first?.value]);
-      assert.deepEqual(found, [["orders/7", token, "me"]]);
+      assert.deepEqual(found, [["orders/7%2Fü", token, "me"]]);
+      assert.deepEqual(await q.locks("orders"), []);
     };
-    await q.lock("orders/7", work, { value: "me", lockDelayMs: 1000 });
-    assert.deepEqual(await q.locks("orders/7"), []);
-    await assert.rejects(q.put("a/quorate-lock-1", "x"), /reserved for locks/);
+    await q.lock("orders/7%2Fü", work, { value: "me", lockDelayMs: 1000 });
+    assert.deepEqual(await q.locks({ prefix: "" }), []);
   });
 
   test(`${server}: shared holders exclude only exclusive ones`, async (t) => {

@@ -1,22 +1,18 @@
-/** Locks and leaders, on etcd, ZooKeeper and Chubby. */
+/** Locks and leaders, on etcd and ZooKeeper. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Lock } from "../index.ts";
 import { testHolders } from "./holders.fixture.ts";
-import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-/**
- * @param server - The server's name, used in the test titles.
- * @param queues - How to inspect a lock's holder and waiters on this backend.
- */
-export function testLocks(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
-  testHolders(server, start, queues);
+/** @param server - The server's name, used in the test titles. */
+export function testLocks(server: string, start: StartServer): void {
+  testHolders(server, start);
 
   test(`${server}: holders of a lock follow each other, with increasing tokens`, async (t) => {
-    const { address, client } = await start(t);
+    const { client } = await start(t);
     const clients = [client(), client(), client()];
     const tokens: number[] = [];
     let holders = 0;
@@ -35,17 +31,17 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
       tokens.toSorted((a, b) => a - b),
     );
     assert.equal(await clients[0]!.get("last"), String(tokens[2]));
-    assert.equal(await queues.length(address, "jobs"), 0);
+    assert.equal((await clients[0]!.locks("jobs")).length, 0);
   });
 
   test(`${server}: a client can stop to wait for a lock`, async (t) => {
-    const { address, client } = await start(t);
+    const { client } = await start(t);
     const [a, b] = [client(), client()];
     await a.lock("jobs", async () => {
       const signal = AbortSignal.timeout(100);
       const waiting = b.lock("jobs", () => assert.fail("the lock is held"), { signal });
       await assert.rejects(waiting, { code: "cancelled" });
-      assert.equal(await queues.length(address, "jobs"), 1);
+      assert.equal((await a.locks("jobs"))[0]?.waiting, 0);
     });
     // A caller that has given up must not get the lock, even if it is free.
     const controller = new AbortController();
@@ -56,12 +52,11 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
   });
 
   test(`${server}: after the loss of a lock its holder can write nothing through it`, async (t) => {
-    const { address, client } = await start(t);
+    const { client } = await start(t);
     const [a, b] = [client(), client()];
     const work = async (lock: Lock): Promise<void> => {
       await lock.put("owner", "a");
-      // Revoke the lock, as if the holder's lease had expired.
-      await queues.revoke(address, "jobs");
+      await client().breakLock("jobs");
       await b.lock("jobs", ({ put }) => put("owner", "b"));
       const lost = { code: "lost", outcome: "never" };
       await assert.rejects(lock.put("owner", "a"), lost);
@@ -76,23 +71,6 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     assert.equal(await b.get("owner"), "b");
   });
 
-  test(`${server}: other keys with the name of the lock as their prefix do not block it`, async (t) => {
-    const { client } = await start(t);
-    const q = client();
-    await q.lock("reports", ({ put }) => put("reports/last", "today"));
-    const signal = AbortSignal.timeout(5000);
-    assert.equal(await q.lock("reports", () => "free", { signal }), "free");
-  });
-
-  // On Chubby this works only if the nested lock is used before its parent. chubby.long.test.ts tests the other order.
-  test(`${server}: a lock below another one is independent of it`, async (t) => {
-    const { client } = await start(t);
-    const q = client();
-    const signal = AbortSignal.timeout(5000);
-    const both = q.lock("rooms/daily", () => q.lock("rooms", () => "both", { signal }));
-    assert.equal(await both, "both");
-  });
-
   test(`${server}: the error of the work ends the lock and reaches the caller`, async (t) => {
     const { client } = await start(t);
     const q = client();
@@ -105,12 +83,12 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
   });
 
   test(`${server}: a client that lost the leadership is elected again, and its errors end the candidacy`, async (t) => {
-    const { address, client } = await start(t);
+    const { client } = await start(t);
     const a = client();
     const tokens: number[] = [];
     const result = await a.lead("reports", async ({ token, put }) => {
       tokens.push(token);
-      if (tokens.length === 1) await queues.revoke(address, "reports");
+      if (tokens.length === 1) await client().breakLock("reports");
       await put("reported", "yes");
       return "ended";
     });

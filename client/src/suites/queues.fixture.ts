@@ -1,51 +1,162 @@
-/** Lets tests inspect a lock's queue, which each backend stores differently. */
+/** Tests of the locks' queues with many callers, and beside the application's data, for all backends. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
 
-import { operatorHeaders } from "@quorate/http";
-import { Chubby, hasReason } from "@quorate/chubby/client";
-import { connect } from "../index.ts";
+import { until } from "@quorate/testkit/wait";
 
-/** Operations on a lock's queue. `address` is a server's address, as {@link connect} takes it. */
-export interface Queues {
-  /** The number of clients that hold a lock or wait for it. */
-  readonly length: (address: string, name: string) => Promise<number>;
-  /** Takes a lock from its holder. */
-  readonly revoke: (address: string, name: string) => Promise<void>;
-}
+import type { Lock } from "../index.ts";
+import type { Server, StartServer } from "./servers.fixture.ts";
 
-/** On etcd and ZooKeeper the queue consists of the keys below the name of the lock. */
-export const KEY_QUEUES: Queues = {
-  async length(address, name) {
-    await using q = connect(address);
-    const [lock] = await q.locks(name);
-    return lock === undefined ? 0 : lock.holders.length + lock.waiting;
+const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
+
+/** The test cases. They share one server, so each uses its own key and lock names. */
+const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
+  async "data under a lock's name is not taken for a contender, even if it has a lease"({ client }) {
+    const q = client();
+    await q.put("workers/last", "today");
+    await (await q.lease()).put("workers/ada", "busy");
+    const [status] = await q.lead("workers", () => q.locks("workers"), { timeoutMs: 20_000 });
+    assert.deepEqual([status?.holders.length, status?.waiting], [1, 0]);
+    const keys = await q.lock("workers", async () => (await q.list({ prefix: "workers" })).map(({ key }) => key));
+    assert.deepEqual(keys, ["workers/ada", "workers/last"]);
   },
-  async revoke(address, name) {
-    await using q = connect(address);
-    for (const { id } of (await q.locks(name))[0]!.holders) await q.delete(id);
-  },
-};
 
-/** On Chubby the queue belongs to the file of the lock, and has no keys. */
-export const CELL_QUEUES: Queues = {
-  async length(address, name) {
-    const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
-    try {
-      const { holders, waiting } = await cell.lockStatus(`/locks/${name}`);
-      return holders.length + waiting;
-    } catch (error) {
-      // A lock that nobody holds or awaits has no file.
-      if (hasReason(error, "notFound")) return 0;
-      throw error;
-    } finally {
-      await cell.close();
+  async "locks whose names begin alike are independent"({ client }) {
+    const q = client();
+    const tryAll = async ([name, ...rest]: readonly string[]): Promise<void> => {
+      if (name !== undefined) assert.ok((await q.tryLock(name, () => tryAll(rest))).isAcquired, name);
+    };
+    await tryAll(["rooms/daily", "rooms", "rooms/", "rooms%2Fdaily", "rooms/daily/7", "/rooms", "rooms2"]);
+  },
+
+  async "the locks' keys cannot be written, and no deletion by prefix removes them"({ client }) {
+    const q = client();
+    await q.delete({ prefix: "" });
+    await q.lock("kept", async (lock) => {
+      await assert.rejects(q.put("__quorate/locks/v1/kept/a", ""), /reserved for locks/);
+      await assert.rejects((await q.lease()).put("__quorate", ""), /reserved for locks/);
+      for (const [prefix, deleted] of [
+        ["", 4],
+        ["_", 2],
+        ["__quorate", 1],
+        ["__quorate/locks/", 0],
+      ] as const) {
+        for (const key of ["A", "_a", "__quorate2", "kept/1"]) await q.put(key, "data");
+        assert.equal(await lock.delete({ prefix }), deleted, prefix);
+      }
+      assert.equal((await q.locks("kept")).length, 1);
+    });
+  },
+
+  async "a released lock leaves no key behind"({ client }) {
+    const q = client();
+    await Promise.all(numbers(20).map((n) => q.lock(`order-${n % 10}`, () => {}, { lockDelayMs: 1000 * (n % 2) })));
+    assert.deepEqual(await q.list({ prefix: "__quorate/" }), []);
+  },
+
+  async "all permits of a semaphore are in use at once, and never more"({ client }) {
+    const q = client();
+    const ends: (() => void)[] = [];
+    const tokens = new Set<number>();
+    const work = ({ token }: Lock) => new Promise<void>((resolve) => (tokens.add(token), ends.push(resolve)));
+    const calls = numbers(100).map(() => q.semaphore("pool", 50, work));
+    await until(async () => ends.length === 50 && (await q.locks("pool"))[0]?.waiting === 50);
+    assert.equal((await q.locks("pool"))[0]?.permits, 50);
+    // The newest holder leaves first, so the first waiter cannot just watch the oldest one.
+    for (let used = 50; used < 100; used++) {
+      assert.equal(tokens.size, used);
+      ends.pop()!();
+      await until(() => tokens.size > used);
+    }
+    for (const end of ends) end();
+    await Promise.all(calls);
+  },
+
+  async "a tryLock that loses never joins the queue, so one of several always wins"({ client }) {
+    const clients = [client(), client(), client()];
+    for (let round = 0; round < 10; round++) {
+      let lost = 0;
+      const work = async (): Promise<void> => {
+        while (lost < 8) assert.equal((await clients[0]!.locks("refresh"))[0]?.waiting, 0);
+      };
+      const attempt = async (n: number) => (await clients[n % 3]!.tryLock("refresh", work)).isAcquired || void lost++;
+      assert.equal((await Promise.all(numbers(9).map(attempt))).filter(Boolean).length, 1);
     }
   },
-  async revoke(address, name) {
-    const body = JSON.stringify({ path: `/locks/${name}` });
-    const headers = { "Content-Type": "application/json", ...operatorHeaders(new URL(address).host) };
-    const url = `${address.replace("chubby", "http")}/chubby/break`;
-    assert.ok((await fetch(url, { method: "POST", headers, body })).ok);
+
+  async "one client's calls get a lock in their order, whatever their options"({ client }) {
+    const q = client();
+    for (let round = 0; round < 10; round++) {
+      const order: number[] = [];
+      const options = (n: number) => (n === 4 ? { value: "other" } : n === 7 ? { ttlMs: 20_000, shared: true } : {});
+      await Promise.all(numbers(12).map((n) => q.lock("account", () => order.push(n), options(n))));
+      assert.deepEqual(order, numbers(12));
+    }
+  },
+
+  async "a shared call does not overtake an exclusive one, and all readers begin when the writer ends"({ client }) {
+    const [q, other] = [client(), client()];
+    const order: string[] = [];
+    const read = async (): Promise<void> => {
+      order.push("reader");
+      await until(() => order.length === 3);
+    };
+    const { calls } = await other.lock(
+      "catalogue",
+      async () => {
+        const writer = q.lock("catalogue", () => order.push("writer"));
+        const readers = numbers(2).map(() => q.lock("catalogue", read, { shared: true }));
+        await until(async () => (await q.locks("catalogue"))[0]?.waiting === 3);
+        assert.equal((await other.tryLock("catalogue", () => {}, { shared: true })).isAcquired, false);
+        return { calls: [writer, ...readers] };
+      },
+      { shared: true },
+    );
+    await Promise.all(calls);
+    assert.deepEqual(order, ["writer", "reader", "reader"]);
+  },
+
+  async "breaking one lock leaves the client's other locks and waiting calls alone"({ client }) {
+    const [q, operator] = [client(), client()];
+    for (const options of [{}, { lockDelayMs: 5000 }]) {
+      const kept = async (lock: Lock): Promise<void> => {
+        let next: Promise<string> | undefined;
+        const broken = async ({ signal, put }: Lock): Promise<void> => {
+          next = q.lock("broken", () => "next", options);
+          await until(async () => (await q.locks("broken"))[0]?.waiting === 1);
+          assert.equal(await operator.breakLock("broken"), 1);
+          await assert.rejects(put("late", ""), { code: "lost" });
+          assert.ok(signal.aborted);
+        };
+        await assert.rejects(q.lock("broken", broken, options), { code: "lost" });
+        assert.equal(await next, "next");
+        await lock.put("kept", "yes");
+      };
+      await q.lock("other", kept, options);
+    }
+    assert.equal(await operator.breakLock("broken"), 0);
+  },
+
+  async "a holder learns that its lock was broken, from its signal or at the latest from its call"({ client }) {
+    const [q, operator] = [client(), client()];
+    const lost = { code: "lost", outcome: "unknown" };
+    await assert.rejects(
+      q.lock("door", ({ signal }) => Promise.all([once(signal, "abort"), operator.breakLock("door")])),
+      lost,
+    );
+    await assert.rejects(
+      q.lock("door", () => operator.breakLock("door")),
+      lost,
+    );
   },
 };
+
+/** @param server - The server's name, used in the test titles. */
+export function testQueues(server: string, start: StartServer): void {
+  test(`${server}: queues`, async (t) => {
+    const started = await start(t);
+    for (const [title, run] of Object.entries(CASES)) await t.test(title, () => run(started));
+  });
+}

@@ -58,7 +58,7 @@ export function testRecipeFaults(server: string, start: () => Promise<FaultyClus
         dues,
         [...new Set(dues)].toSorted((a, b) => a - b),
       );
-      await until("no permit stays held", async () => (await copies[0]!.locks({ prefix: "pool/" })).length === 0);
+      await until("no permit stays held", async () => (await copies[0]!.locks("pool")).length === 0);
     });
 
     await t.test("a client reports the loss of the quorum, and its registration returns", async () => {

@@ -11,10 +11,9 @@ import { until } from "@quorate/testkit/wait";
 
 import type { EveryOptions, Lock, Run } from "../index.ts";
 import { RecordingLogger } from "./logger.fixture.ts";
-import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { Server, StartServer } from "./servers.fixture.ts";
 
-type Case = (server: Server, queues: Queues) => Promise<void>;
+type Case = (server: Server) => Promise<void>;
 
 /** A period longer than the time since 1970, so that a whole test falls within the first period. */
 const ONE_PERIOD_MS = 2 ** 50;
@@ -36,10 +35,7 @@ const CASES: Readonly<Record<string, Case>> = {
     const began: number[] = [];
     const ends: (() => void)[] = [];
     const calls: Promise<number>[] = [];
-    const waiting = async (): Promise<number> => {
-      const [queue] = await q.locks("pool/queue");
-      return queue === undefined ? 0 : queue.holders.length + queue.waiting;
-    };
+    const waiting = async () => (await q.locks("pool"))[0]?.waiting;
     for (let n = 0; n < 5; n++) {
       const work = async (): Promise<number> => {
         began.push(n);
@@ -63,14 +59,14 @@ const CASES: Readonly<Record<string, Case>> = {
         [0, 1, 2, 3, 4],
       ],
     );
-    assert.deepEqual(await q.locks({ prefix: "pool/" }), []);
+    assert.deepEqual(await q.locks("pool"), []);
     await assert.rejects(
       q.semaphore("pool", 0, () => {}),
       RangeError,
     );
   },
 
-  async "a client can stop waiting for a permit, and a lost permit fences its holder"(server, queues) {
+  async "a client can stop waiting for a permit, and a lost permit fences its holder"(server) {
     const q = server.client();
     const work = async ({ name, put }: Lock): Promise<void> => {
       const stop = new AbortController();
@@ -78,7 +74,7 @@ const CASES: Readonly<Record<string, Case>> = {
       await until(async () => (await q.locks(name))[0]?.waiting === 1);
       stop.abort();
       await assert.rejects(waiting, { code: "cancelled" });
-      await queues.revoke(server.address, name);
+      await server.client().breakLock(name);
       await q.semaphore("seats", 1, (next) => next.put("seat", "next"));
       await put("seat", "late");
     };
@@ -103,36 +99,26 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.ok(runs[2]!.missed > 0);
   },
 
-  async "an interrupted run is repeated only on request, and one that has ended never"(server, queues) {
-    /** Counts how often the job runs when its first leader loses the lock during the run. */
+  async "an interrupted run is repeated only on request, and one that has ended never"(server) {
+    /** Counts how often the job runs when its first holder loses the lock during the run. */
     const count = async (name: string, options: EveryOptions): Promise<number> => {
       const q = server.client();
       const stop = new AbortController();
       let runs = 0;
-      const tokens = new Set<number>();
-      const work = async ({ due, signal, token }: Run): Promise<void> => {
+      const work = async ({ due, signal }: Run): Promise<void> => {
         assert.equal(due, 0);
-        if (++runs > 1) return;
-        tokens.add(token);
-        await Promise.all([once(signal, "abort"), queues.revoke(server.address, name)]);
+        if (++runs === 1) await Promise.all([once(signal, "abort"), server.client().breakLock(name)]);
       };
       const job = q.every(name, ONE_PERIOD_MS, work, { ...options, signal: stop.signal });
-      const nextLeader = () =>
-        until(async () => {
-          const token = (await q.locks(name))[0]?.holders[0]?.token;
-          return token !== undefined && !tokens.has(token) && tokens.add(token);
-        });
       await until(() => runs > 0);
       if (options.repeatInterrupted === true) {
         await until(async () => (await q.get(`${name}.schedule/last-run`))?.includes("ended"));
-        await nextLeader();
-        await queues.revoke(server.address, name);
       }
-      await nextLeader();
+      const other = server.client().every(name, ONE_PERIOD_MS, work, { ...options, signal: stop.signal });
       // Wait long enough that the job would have run again by now, if its interrupted run were going to be repeated.
       await pause(400);
       stop.abort();
-      await job;
+      await Promise.all([job, other]);
       return runs;
     };
     const counts = [count("once", {}), count("again", { repeatInterrupted: true })];
@@ -195,26 +181,48 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.deepEqual([await other.get("last-request"), await other.get("last-write")], ["served", "kept"]);
   },
 
-  async "a deletion by prefix neither removes nor counts locks"({ client }) {
+  async "a job holds its lock only during a run, and waits for a run that was started by hand"({ client }) {
+    const [q, button] = [client(), client()];
+    const stop = new AbortController();
+    const busy: boolean[] = [];
+    const isBusy = async (): Promise<boolean> => !(await button.tryLock("report", () => {})).isAcquired;
+    const { job } = await button.lock("report", async () => {
+      const every = q.every("report", ONE_PERIOD_MS, async () => busy.push(await isBusy()), { signal: stop.signal });
+      await until(async () => (await q.locks("report"))[0]?.waiting === 1);
+      assert.deepEqual(busy, []);
+      return { job: every };
+    });
+    await until(async () => busy.length > 0 && (await q.locks("report")).length === 0);
+    assert.deepEqual([busy, await isBusy()], [[true], false]);
+    stop.abort();
+    await job;
+  },
+
+  async "a run that hangs is logged, and with maxRunMs it is fenced and the schedule goes on"({ client }) {
+    const logger = new RecordingLogger();
+    const q = client({ logger });
+    const stop = new AbortController();
+    const runs: Run[] = [];
+    const work = (run: Run): unknown => (runs.push(run) === 1 ? new Promise(() => {}) : stop.abort());
+    await q.every("hanging", 20, work, { maxRunMs: 100, repeatInterrupted: true, signal: stop.signal });
+    assert.ok(runs[0]!.signal.aborted && runs[1]!.due > runs[0]!.due);
+    await assert.rejects(runs[0]!.put("late", ""), { code: "lost" });
+    assert.match(logger.lines.join("\n"), /^warn: the job hanging is overdue.*\nerror: .*maxRunMs of 100 ms[^\n]*$/);
+  },
+
+  async "a job accepts the record of a later release"({ client }) {
     const q = client();
-    for (const key of ["locks/1", "locks/7.txt", "locks/z"]) await q.put(key, "data");
-    await (await q.lease({ ttlMs: 10_000 })).put("locks/leased", "data");
-    const work = async (lock: Lock): Promise<void> => {
-      assert.equal(await lock.delete({ prefix: "locks/" }), 4);
-      assert.equal(await q.delete({ prefix: "locks/" }), 0);
-      assert.equal((await q.locks(lock.name))[0]?.holders.length, 1);
-    };
-    // Chubby's locks are below `locks/`, whatever their names.
-    await q.lock("locks/7", work, { value: "me", lockDelayMs: 1000 });
-    assert.deepEqual(await q.list({ prefix: "locks/" }), []);
+    await q.put("later.schedule/last-run", '{ "host": "web-1", "state": "ended", "missed": 0, "due": 1000 }');
+    const stop = new AbortController();
+    await q.every("later", 1000, () => stop.abort(), { signal: stop.signal });
   },
 };
 
 /** @param server - The server's name, used in the test titles. */
-export function testRecipes(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
+export function testRecipes(server: string, start: StartServer): void {
   test(`${server}: recipes`, async (t) => {
     const started = await start(t);
-    for (const [title, run] of Object.entries(CASES)) await t.test(title, () => run(started, queues));
+    for (const [title, run] of Object.entries(CASES)) await t.test(title, () => run(started));
   });
 }
 

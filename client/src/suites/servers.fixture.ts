@@ -41,10 +41,7 @@ export const startNode: StartServer = (t) => startService(t, "etcd");
 /** Starts a Quorate node that speaks ZooKeeper's protocol. */
 export const startZooKeeperNode: StartServer = (t) => startService(t, "zookeeper");
 
-/** Starts a Quorate node with the Chubby service, which uses the HTTP port. */
-export const startLockNode: StartServer = (t) => startService(t, "chubby");
-
-async function startService(t: TestContext, service: "etcd" | "zookeeper" | "chubby"): Promise<Server> {
+async function startService(t: TestContext, service: "etcd" | "zookeeper"): Promise<Server> {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-client-"));
   const node = new RunningNode({
     settings: nodeSettings({ flags: { name: "n1", dataDir, services: service, portBase: 0, logLevel: "fatal" } }),
@@ -53,11 +50,7 @@ async function startService(t: TestContext, service: "etcd" | "zookeeper" | "chu
     },
   });
   const addresses = await node.start();
-  const address = {
-    etcd: addresses["etcd"]!,
-    zookeeper: `zookeeper://${addresses["zookeeper"]}`,
-    chubby: `chubby://${addresses["http"]}`,
-  }[service];
+  const address = { etcd: addresses["etcd"]!, zookeeper: `zookeeper://${addresses["zookeeper"]}` }[service];
   return serverAt(t, address, async () => {
     await node.stop();
     await rm(dataDir, { recursive: true });
@@ -70,27 +63,12 @@ export async function startEtcd(t: TestContext): Promise<Server> {
 }
 
 /** Starts a Quorate cluster that speaks ZooKeeper's protocol. */
-export const startZooKeeperCluster = (): Promise<FaultyCluster> => {
-  return startCluster("zookeeper", "zookeeper");
-};
-
-/** Starts a Quorate cluster with the Chubby service. */
-export const startLockCluster = (): Promise<FaultyCluster> => {
-  // Use a long election timeout, so that a busy machine does not change the master. Only the master answers, and some
-  // tests connect to just that node.
-  return startCluster("chubby", "http", { electionMs: 1000 });
-};
-
-async function startCluster(
-  service: "zookeeper" | "chubby",
-  port: string,
-  flags: Readonly<Record<string, unknown>> = {},
-): Promise<FaultyCluster> {
-  const cluster = await Cluster.start({ services: [service], flags });
+export async function startZooKeeperCluster(): Promise<FaultyCluster> {
+  const cluster = await Cluster.start({ services: ["zookeeper"] });
   const { nodes } = cluster;
   return {
     nodes,
-    endpoints: nodes.map((name) => `${service}://${cluster.address(name, port)}`),
+    endpoints: nodes.map((name) => `zookeeper://${cluster.address(name, "zookeeper")}`),
     leader: () => cluster.leader(),
     crash: (name) => cluster.crash(name),
     restart: (name) => cluster.restart(name),

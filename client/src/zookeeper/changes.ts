@@ -29,7 +29,7 @@ import {
 
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
-import { isData } from "../queue.ts";
+import { RESERVED } from "../lock-keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
 import type { Caller } from "./session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
@@ -59,6 +59,12 @@ export async function makeDirectory(session: Caller, path: string): Promise<void
   await makeDirectory(session, path);
 }
 
+/** Returns the number that a directory will append to the name of its next sequential child. */
+export function nextSequence({ cversion, numChildren }: Stat): string {
+  // `cversion` counts creations and deletions in 32 bits, so it turns negative after 2^30 children.
+  return String((cversion + numChildren) >>> 1).padStart(10, "0");
+}
+
 class Attempt {
   private readonly session: Caller;
   private readonly isEphemeral: boolean;
@@ -77,18 +83,14 @@ class Attempt {
 
   /** Builds and sends the `multi`. Returns undefined if it lost a race with another client, and should be retried. */
   async run({ changes, conditions = [], place }: Commit): Promise<Committed | undefined> {
-    if (place !== undefined) this.operations.push(check(place.proof));
+    // A holder's node keeps version 0 until the lock is broken.
+    if (place !== undefined) this.operations.push(check(place.id, 0));
     for (const condition of conditions) {
       if (!(await this.require(condition))) return { type: "conflict" };
     }
-    for (const [path, { cversion, numChildren }] of this.parents) {
+    for (const [path, stat] of this.parents) {
       const child = childOf(path, "quorate-");
-      // `cversion` counts creations and deletions in 32 bits, so it turns negative after 2^30 children.
-      const created = (cversion + numChildren) >>> 1;
-      this.operations.push(
-        create(child, { flags: SEQUENTIAL }),
-        remove(`${child}${String(created).padStart(10, "0")}`),
-      );
+      this.operations.push(create(child, { flags: SEQUENTIAL }), remove(child + nextSequence(stat)));
     }
     for (const change of changes) await this.add(change, changes);
     const request = multi(...this.operations);
@@ -130,7 +132,7 @@ class Attempt {
       const { nodes } = await readNodes(this.session, change.keys);
       for (const node of nodes) {
         const key = keyOf(this.session, node.path);
-        if (typeof change.keys !== "string" && !isData({ key })) continue;
+        if (typeof change.keys !== "string" && key.startsWith(`${RESERVED}/`)) continue;
         this.delete(
           node,
           all.some((each) => each.type === "put" && each.key.startsWith(`${key}/`)),

@@ -17,15 +17,16 @@ interface Store {
 /** The column of the server's table of nodes that counts the children that were ever created. */
 const CREATED = 2;
 
-/** Returns a client of a server whose directory `/jobs` has had `created` children. */
-async function withCreated(t: TestContext, created: number) {
+/** Returns a client of a server whose `directory` has had `created` children. */
+async function withCreated(t: TestContext, created: number, directory = "/jobs") {
   // The casts are safe because ZooKeeper's state machine is such a store.
   const prototype = Object.getPrototypeOf((await zookeeper.load()).machine!(0)) as Store;
   const apply = t.mock.method(prototype, "applyInSlices");
   const q = (await startZooKeeperNode(t)).client();
   await q.put("jobs/count", "0");
+  await q.lock("jobs", () => {});
   const { tree } = apply.mock.calls.at(-1)!.this as Store;
-  tree.nodes.setInt(tree.find("/jobs"), CREATED, created);
+  tree.nodes.setInt(tree.find(directory), CREATED, created);
   return q;
 }
 
@@ -40,9 +41,13 @@ for (const bits of [30, 31, 32]) {
 }
 
 test("a lock has one holder while its sequence numbers start again", async (t) => {
-  const q = await withCreated(t, 2 ** 31 - 1);
+  const q = await withCreated(t, 2 ** 31 - 1, "/__quorate/locks/v1/jobs");
   await q.lock("jobs", async () => {
     assert.equal((await q.tryLock("jobs", () => {}, { timeoutMs: 5000 })).isAcquired, false);
+    await assert.rejects(
+      q.lock("jobs", () => {}, { timeoutMs: 200 }),
+      { code: "busy" },
+    );
   });
   await q.lock("jobs", () => {}, { timeoutMs: 5000 });
 });

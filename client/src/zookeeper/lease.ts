@@ -3,17 +3,13 @@
  * the lease has to delete its nodes itself.
  */
 
-import { randomUUID } from "node:crypto";
-
 import { atMost, type Limit, pause, QuorateError } from "@quorate/calls";
-import { childOf, read, readChildren, readEphemerals, readStat, remove, sync } from "@quorate/zookeeper/client";
+import { read, readChildren, readEphemerals, readStat, sync } from "@quorate/zookeeper/client";
 
-import { isData, lockKeyName } from "../queue.ts";
-import type { LockRequest, HeldLock, Session } from "../service.ts";
+import type { Session } from "../service.ts";
 import { anyOf } from "../signals.ts";
-import { lostLease, lostLock } from "../validity.ts";
+import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";
-import { deletionOf, enterQueue } from "./lock-queue.ts";
 import type { EnsembleSession } from "./session.ts";
 import type { SharedSession } from "./shared-session.ts";
 import { expectOk, isMissing, keyOf, pathOf } from "./tree.ts";
@@ -24,12 +20,12 @@ const RETRY_MS = 200;
 const READ = { mayRepeat: true };
 
 export class ZooKeeperLease implements Session {
-  /** Aborts when the session or the lock is lost, and when the lease is ended. */
+  /** Aborts when the session is lost, and when the lease is ended. */
   readonly signal: AbortSignal;
   private readonly shared: SharedSession;
   private readonly session: EnsembleSession;
   private readonly loss = new AbortController();
-  /** Paths of the nodes that this lease may have created. For a lock, the path lacks the sequence number. */
+  /** Paths of the nodes that this lease may have created. */
   private readonly paths = new Set<string>();
   /** Calls that may still create nodes. */
   private readonly running = new Set<Promise<unknown>>();
@@ -54,20 +50,6 @@ export class ZooKeeperLease implements Session {
     const changes = [{ type: "put", key, value } as const];
     const result = await this.create(path, () => commit(this.session.within(limit), { changes }, true));
     return result.type === "committed" ? result.revision : 0;
-  }
-
-  async acquire(request: LockRequest): Promise<HeldLock> {
-    const name = `${lockKeyName(randomUUID(), request.isShared)}-lock-`;
-    const start = childOf(pathOf(this.session, request.name), name);
-    const { signal } = anyOf(request.signal, this.signal);
-    const entering = this.create(start, () => enterQueue(this.session, { ...request, signal }, start));
-    const place = await entering.catch((error: unknown): never => {
-      throw this.isCertain ? error : lostLock(request.name);
-    });
-    const lose = (): void => this.loss.abort(lostLease());
-    // Treat the lock as lost if the watch fails too, because we could no longer notice that our node was deleted.
-    deletionOf(this.session, place.proof, this.signal).then(lose, lose);
-    return place;
   }
 
   async end(): Promise<void> {
@@ -109,20 +91,8 @@ export class ZooKeeperLease implements Session {
    * Tries once to delete one of the lease's nodes. Unless a retry is needed, the lease then stops tracking the path.
    */
   private async delete(path: string): Promise<void> {
-    const key = keyOf(this.session, path);
-    if (!isData({ key })) await this.deleteUnique(path);
-    else if (!(await this.shared.deletions.run(() => this.deleteKey(path, key)))) return;
-    if (this.owns(path)) this.shared.owners.delete(path);
-  }
-
-  /**
-   * Deletes the lock nodes whose paths begin with `start`. The `sync` ensures that any creation with an unknown outcome
-   * has finished. There can be several nodes, because the creation may have been retried.
-   */
-  private async deleteUnique(start: string): Promise<void> {
-    const [, own] = await this.session.callAll([sync(start), readEphemerals(start)], READ);
-    expectOk(own);
-    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ));
+    const isDone = await this.shared.deletions.run(() => this.deleteKey(path, keyOf(this.session, path)));
+    if (isDone && this.owns(path)) this.shared.owners.delete(path);
   }
 
   /**

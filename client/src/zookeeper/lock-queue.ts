@@ -1,123 +1,291 @@
 /**
- * A lock is a queue of ephemeral nodes under the lock's name, as in Curator's `InterProcessMutex`. The fencing token is
- * the zxid of the node's creation.
+ * The locks' queues on ZooKeeper. An entry is an ephemeral sequential node, as in Curator's `InterProcessMutex`, and the zxid of its
+ * creation is its token. Its parent is a container node, which the servers delete soon after its last child.
  */
 
-import { hasCode, QuorateError } from "@quorate/calls";
+import { randomUUID } from "node:crypto";
+
+import { atMost, detached, hasCode, pause, QuorateError } from "@quorate/calls";
 import {
+  check,
   childOf,
   Code,
+  CONTAINER,
   create,
   EPHEMERAL,
+  multi,
+  type Operation,
   parentOf,
   read,
   readChildren,
+  readEphemerals,
+  readFailure,
+  readNode,
   readStat,
+  remove,
+  type Reply,
   SEQUENTIAL,
+  setData,
+  sync,
 } from "@quorate/zookeeper/client";
 
 import { type Keys, textOf } from "../keys.ts";
-import { busy, queuesOf, statusOf, waitsFor } from "../queue.ts";
-import type { LockRequest, LockStatus, HeldLock } from "../service.ts";
+import { entriesPrefix, labelOf, lockNameOf, queueKey, readLabel } from "../lock-keys.ts";
+import { holdersIn, type Mode, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
+import type { LockRequest, LockStatus, OnFailure } from "../service.ts";
+import { orAborted } from "../signals.ts";
 import { lostLock } from "../validity.ts";
-import { makeDirectory } from "./changes.ts";
+import { makeDirectory, nextSequence } from "./changes.ts";
 import type { Caller, EnsembleSession } from "./session.ts";
-import { isMissing, keyOf, readNodes, refusal } from "./tree.ts";
+import type { SharedSession } from "./shared-session.ts";
+import { expectOk, isMissing, keyOf, pathOf, readNodes, refusal } from "./tree.ts";
 
-/** The names that Curator and kazoo give to the nodes of a lock. */
-const IN_QUEUE = /(?:-lock-|__lock__)(\d{10})$/;
-const READ = { mayRepeat: true };
-
-/**
- * Creates a node in the lock's queue, and waits until no earlier node blocks the request or its signal aborts.
- * @param start - The node's path without its sequence number. It is unique to this request.
- */
-export async function enterQueue(
-  session: EnsembleSession,
-  { name, value, isShared, ifFree, signal, onBusy }: LockRequest,
-  start: string,
-): Promise<HeldLock> {
-  for (let hasEntered = false; ;) {
-    const queue = await readQueue(session, parentOf(start)!);
-    signal.throwIfAborted();
-    const at = queue.findIndex((path) => path.startsWith(start));
-    if (at < 0 && hasEntered) throw lostLock(name);
-    if (at < 0) {
-      await createNode(session, start, value);
-      continue;
-    }
-    hasEntered = true;
-    const previous = queue.slice(0, at).findLast((path) => waitsFor(isShared, path));
-    if (previous === undefined) {
-      const reply = await session.call(read("exists", queue[at]!), READ);
-      if (isMissing(reply)) throw lostLock(name);
-      return { token: readStat(reply.body).czxid, proof: queue[at]! };
-    }
-    if (ifFree) throw busy(name);
-    onBusy?.();
-    await changeOf(session, previous, signal, false);
-  }
+interface Node extends Mode {
+  readonly path: string;
 }
 
-/** Resolves when the node is gone, or the signal aborts. */
-export async function deletionOf(session: EnsembleSession, path: string, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
+/** The end of an entry's name. Curator and kazoo look for the same texts. */
+const SEQUENCE = /(?:-lock-|__lock__)(\d{10})$/;
+const RETRY_MS = 200;
+const READ = { mayRepeat: true };
+const BACKGROUND = { mayRepeat: true, isBackground: true };
+
+/** One entry of this client, from its request until its node is gone. */
+export class OwnEntry {
+  private readonly shared: SharedSession;
+  private readonly session: EnsembleSession;
+  private readonly request: LockRequest;
+  private readonly directory: string;
+  /** The node's path without its sequence number. It is unique to this request. */
+  private readonly start: string;
+  /** Aborts when the entry is released or lost, which ends its watches. */
+  private readonly ending = new AbortController();
+  private place: Place | undefined;
+  /** Whether a request may have created the node. */
+  private mayExist = false;
+
+  /** @param shared - A session that the caller has joined for this entry. The entry leaves it again. */
+  constructor(shared: SharedSession, request: LockRequest, directory: string) {
+    this.shared = shared;
+    this.session = shared.ensemble;
+    this.request = request;
+    this.directory = directory;
+    this.start = childOf(directory, `${labelOf(request)}${randomUUID()}-lock-`);
+  }
+
+  /** Works like `Service.enqueue`. */
+  async enqueue(onFailure: OnFailure): Promise<Place | undefined> {
     try {
-      if (!(await changeOf(session, path, signal, true))) return;
+      const queue = await this.create(onFailure);
+      const own = queue?.find(({ path }) => path.startsWith(this.start));
+      if (queue !== undefined && own === undefined) throw lostLock(this.request.name);
+      const isHeld = own !== undefined && holdersIn(queue!).includes(own);
+      if (own !== undefined && (isHeld || !this.request.ifFree)) return await this.placeOf(own.path, isHeld, onFailure);
     } catch (error) {
-      // Keep retrying during an outage. It is up to the lease to decide when the lock is lost.
-      if (!hasCode(error, "unavailable")) throw error;
+      const isSessionGone = this.session.isClosed;
+      await this.release();
+      throw isSessionGone ? lostLock(this.request.name) : error;
     }
+    await this.release();
+    return undefined;
+  }
+
+  /** Creates the node, and returns the queue after that. Returns undefined if the request has `ifFree` and the lock is busy. */
+  private async create(onFailure: OnFailure): Promise<readonly Node[] | undefined> {
+    const { session, directory, start, request } = this;
+    const list = read("getChildren2", directory);
+    const data = Buffer.from(request.value).toString("latin1");
+    for (let hasDirectory = true; ;) {
+      const operations: Operation[] = [create(start, { data, flags: EPHEMERAL | SEQUENTIAL })];
+      if (request.ifFree) {
+        const [, found] = await session.callAll([sync(directory), list], { ...READ, onFailure });
+        const own = { ...request, path: start };
+        if (!holdersIn([...queueIn(directory, found), own]).includes(own)) return undefined;
+        hasDirectory = !isMissing(found);
+        // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the next one. It
+        // needs the directory's `Stat`, which follows the children in the reply.
+        if (hasDirectory) operations.push(check(start + nextSequence(readStat(found.body))));
+      }
+      if (!hasDirectory) operations.unshift(create(directory, { data: null, flags: CONTAINER }));
+      this.mayExist = true;
+      const [reply, after] = await session.callAll([multi(...operations), list], { mayRepeat: false, onFailure });
+      expectOk(reply);
+      const failure = readFailure(reply.body);
+      if (failure === undefined) return queueIn(directory, after);
+      this.mayExist = false;
+      if (failure.code !== Code.noNode && failure.code !== Code.nodeExists) throw refusal(failure.code);
+      if (failure.code === Code.noNode && !hasDirectory) await makeDirectory(session, parentOf(directory)!);
+      hasDirectory = !isMissing(after);
+    }
+  }
+
+  private async placeOf(path: string, isHeld: boolean, onFailure: OnFailure): Promise<Place> {
+    const reply = await this.session.call(read("exists", path), { ...READ, onFailure });
+    if (isMissing(reply)) throw lostLock(this.request.name);
+    const { validity } = this.shared;
+    const place = new Place({
+      id: path,
+      token: readStat(reply.body).czxid,
+      lease: validity,
+      release: () => this.release(),
+    });
+    this.place = place;
+    if (isHeld) place.grant();
+    const lose = (): void => place.lose();
+    validity.signal.addEventListener("abort", lose);
+    // Treat the lock as lost if a watch is refused too, because we could no longer notice that our node was deleted.
+    void detached(() => this.watch(place))
+      .catch(() => {})
+      .then(() => {
+        validity.signal.removeEventListener("abort", lose);
+        if (!this.ending.signal.aborted) lose();
+      });
+    return place;
+  }
+
+  /** Grants the place when its turn has come, and returns when it is lost or released. */
+  private async watch(place: Place): Promise<void> {
+    const { signal } = this.ending;
+    if (place.wasGranted) await pause(WATCH_AFTER_MS, { signal, isBackground: true });
+    while (!signal.aborted) {
+      try {
+        if (!(await (place.wasGranted ? this.awaitOwnChange(place) : this.awaitQueueChange(place)))) return;
+      } catch (error) {
+        // Keep retrying during an outage. It is up to the session to decide when the lock is lost.
+        if (!hasCode(error, "unavailable")) throw error;
+      }
+    }
+  }
+
+  /** Waits until the holder's node may have changed. Returns false at once if it is gone or broken. */
+  private async awaitOwnChange({ id }: Place): Promise<boolean> {
+    const event = this.session.event(id, this.ending.signal);
+    // Use `getData`, because `exists` would leave a watch on a missing node for as long as the connection lasts.
+    const reply = await this.session.call(read("getData", id, true), BACKGROUND);
+    if (isMissing(reply) || readNode(reply.body).stat.version !== 0) return false;
+    await event;
+    return true;
+  }
+
+  /** Grants the place, or waits until the queue before it may have changed. Returns false at once if its node is gone. */
+  private async awaitQueueChange(place: Place): Promise<boolean> {
+    const { session, directory } = this;
+    const { permits, isShared } = this.request;
+    // Any node before ours can free a semaphore's permit. A lock waits for only one node, so that a release wakes only one waiter.
+    const watched = permits > 1 ? watchQueue(session, directory) : undefined;
+    const queue = await (watched?.queue ?? readQueue(session, directory, false));
+    const at = queue.findIndex(({ path }) => path === place.id);
+    if (at < 0) return false;
+    if (holdersIn(queue).includes(queue[at]!)) place.grant();
+    else if (watched !== undefined) await orAborted(watched.changed, this.ending.signal);
+    else {
+      const { path } = queue.slice(0, at).findLast((node) => !(isShared && node.isShared))!;
+      const event = session.event(path, this.ending.signal);
+      if (!isMissing(await session.call(read("getData", path, true), BACKGROUND))) await event;
+    }
+    return true;
+  }
+
+  /** Deletes the node, as {@link Place.release} describes. The session outlives the entry, so this goes on until it succeeds. */
+  private async release(): Promise<boolean> {
+    const { session, shared } = this;
+    this.ending.abort();
+    let wasBroken = false;
+    const deleteNode = async (): Promise<void> => {
+      for (let path = this.place?.id; this.mayExist && !session.isClosed; path = undefined) {
+        try {
+          if (path === undefined) await this.findAndDelete();
+          else
+            wasBroken = isMissing(await session.call(remove(path), { mayRepeat: false })) && shared.validity.isCertain;
+          return;
+        } catch (error) {
+          if (!(error instanceof QuorateError)) throw error;
+          if (path === undefined) await pause(RETRY_MS, { isBackground: true });
+        }
+      }
+    };
+    const deleted = atMost(RELEASE_MS, deleteNode());
+    shared.leave(deleted);
+    await deleted;
+    return !wasBroken;
+  }
+
+  /**
+   * Deletes the node after a request without an answer. The `sync` ensures that this request has been executed, or never will be,
+   * because the servers refuse requests from a session's former connections.
+   */
+  private async findAndDelete(): Promise<void> {
+    const [, own] = await this.session.callAll([sync(this.start), readEphemerals(this.start)], READ);
+    expectOk(own);
+    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ));
   }
 }
 
 export async function readLocks(session: Caller, names: Keys): Promise<readonly LockStatus[]> {
-  const { nodes } = await readNodes(session, queuesOf(names));
-  const contenders = nodes
-    .filter(({ path }) => IN_QUEUE.test(path))
+  return statusOf(await readEntries(session, names));
+}
+
+/** Deletes the holders' nodes. A node with a lock-delay gets a new version instead, which fences its holder but keeps the next one waiting. */
+export async function breakLock(session: Caller, name: string): Promise<number> {
+  const [status] = await readLocks(session, name);
+  const breaking = (status?.holders ?? []).map(async ({ id, value }) => {
+    const path = pathOf(session, id);
+    const change = readLabel(id).hasDelay ? setData(path, Buffer.from(value).toString("latin1")) : remove(path);
+    return !isMissing(await session.call(change, { mayRepeat: false }));
+  });
+  return (await Promise.all(breaking)).filter(Boolean).length;
+}
+
+/** @throws QuorateError for a name that cannot be a node's. */
+export function queuePath(session: Caller, name: string): string {
+  return pathOf(session, queueKey(name));
+}
+
+async function readEntries(session: Caller, names: Keys): Promise<readonly QueueEntry[]> {
+  const { nodes } = await readNodes(session, { prefix: entriesPrefix(names) });
+  return nodes
+    .filter(({ path, stat }) => SEQUENCE.test(path) && stat.ephemeralOwner !== 0)
     .map(({ path, data = "", stat }) => {
+      const id = keyOf(session, path);
+      const { hasDelay, ...mode } = readLabel(id);
       const value = textOf(Buffer.from(data, "latin1"));
-      return { key: keyOf(session, path), token: stat.czxid, value };
+      return { ...mode, name: lockNameOf(id), id, token: stat.czxid, value, isBroken: hasDelay && stat.version > 0 };
     });
-  return statusOf(names, contenders);
 }
 
-/** Waits until a node may have changed. Returns false immediately if the node does not exist. */
-async function changeOf(
-  session: EnsembleSession,
-  path: string,
-  signal: AbortSignal,
-  isBackground: boolean,
-): Promise<boolean> {
-  const event = session.event(path, signal, isBackground);
-  // Use `getData`, because `exists` would leave a watch on a missing node for as long as the connection lasts.
-  const reply = await session.call(read("getData", path, true), { ...READ, isBackground });
-  if (isMissing(reply)) return false;
-  await event;
-  return true;
+/** A read of a queue, which is current until `changed` resolves. */
+interface WatchedQueue {
+  readonly queue: Promise<readonly Node[]>;
+  readonly changed: Promise<void>;
 }
 
-/** Returns the paths of the lock's nodes, in queue order. */
-async function readQueue(session: EnsembleSession, directory: string): Promise<readonly string[]> {
-  const reply = await session.call(read("getChildren2", directory), READ);
-  if (isMissing(reply)) return [];
-  const numberOf = (name: string): number => Number(IN_QUEUE.exec(name)?.[1]);
-  // Sequence numbers start again at 0 after 2^31, so compare them by their signed distance in 31 bits.
-  return readChildren(reply.body)
-    .filter((name) => IN_QUEUE.test(name))
-    .toSorted((a, b) => (numberOf(a) - numberOf(b)) << 1)
-    .map((name) => childOf(directory, name));
-}
+/** Each session's watched queues, by path. One event wakes all of a session's waiters for a semaphore, so they share one read. */
+const watchedQueues = new WeakMap<EnsembleSession, Map<string, WatchedQueue>>();
 
-async function createNode(session: EnsembleSession, start: string, value: string): Promise<void> {
-  const data = Buffer.from(value).toString("latin1");
-  const node = create(start, { data, flags: EPHEMERAL | SEQUENTIAL });
-  try {
-    const { code } = await session.call(node, { mayRepeat: false });
-    if (code === Code.noNode) await makeDirectory(session, parentOf(start)!);
-    else if (code !== Code.ok) throw refusal(code);
-  } catch (error) {
-    // An unknown outcome is fine, because the caller reads the queue again and sees whether the node exists.
-    if (!(error instanceof QuorateError && error.outcome === "unknown")) throw error;
+function watchQueue(session: EnsembleSession, directory: string): WatchedQueue {
+  const all = watchedQueues.get(session) ?? new Map<string, WatchedQueue>();
+  watchedQueues.set(session, all);
+  if (!all.has(directory)) {
+    const failing = new AbortController();
+    const changed = session.event(directory, failing.signal).then(() => void all.delete(directory));
+    const queue = readQueue(session, directory, true);
+    queue.catch(() => failing.abort());
+    all.set(directory, { queue, changed });
   }
+  return all.get(directory)!;
+}
+
+async function readQueue(session: EnsembleSession, directory: string, isWatched: boolean): Promise<readonly Node[]> {
+  return queueIn(directory, await session.call(read("getChildren2", directory, isWatched), BACKGROUND));
+}
+
+/** Returns the entries in a reply to `getChildren2`, with the oldest first. */
+function queueIn(directory: string, reply: Reply): readonly Node[] {
+  if (isMissing(reply)) return [];
+  const nodes = readChildren(reply.body).flatMap((name) => {
+    const number = SEQUENCE.exec(name)?.[1];
+    return number === undefined ? [] : [{ ...readLabel(name), path: childOf(directory, name), number: Number(number) }];
+  });
+  // Sequence numbers start again at 0 after 2^31, so compare them by their signed distance in 31 bits.
+  return nodes.toSorted((a, b) => (a.number - b.number) << 1);
 }

@@ -15,6 +15,8 @@ import {
 import { notConnected } from "@quorate/calls/node";
 import { ClientConnection, type Operation, type Reply, ROOT, type SessionKey, sync } from "@quorate/zookeeper/client";
 
+import type { OnFailure } from "../service.ts";
+
 export interface EnsembleOptions {
   /** The servers' addresses, as `host:port`. */
   readonly endpoints: readonly string[];
@@ -43,6 +45,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** The signal and the timeout of the application's call, if it has any. */
   readonly limit?: Limit | undefined;
+  /** Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself. */
+  readonly onFailure?: OnFailure | undefined;
 }
 
 /** Sends operations. It is either an {@link EnsembleSession}, or its view for one call of the application. */
@@ -63,8 +67,6 @@ interface Waiting {
 }
 
 const CONNECT_MS = 2000;
-/** The longest delay that a timer accepts. */
-const MOST_MS = 2 ** 31 - 1;
 /** Number of renewals per session timeout. */
 const RENEWALS = 4;
 
@@ -127,7 +129,7 @@ export class EnsembleSession {
   /** Like {@link call}, but sends several operations to one server, which executes them in order. */
   async callAll<const Operations extends readonly Operation[]>(
     operations: Operations,
-    { mayRepeat, isBackground = false, signal, limit }: CallOptions,
+    { mayRepeat, isBackground = false, signal, limit, onFailure }: CallOptions,
   ): Promise<{ readonly [Index in keyof Operations]: Reply }> {
     const timeoutMs = requestMs(this.options.timeoutMs, limit);
     let attempts = 0;
@@ -141,7 +143,7 @@ export class EnsembleSession {
       return replyWithin(waitMs, connection, Promise.all(requests));
     };
     const effect = mayRepeat ? "none" : "once";
-    const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal }, limit);
+    const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal, onFailure }, limit);
     for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
     // The cast is safe because there is one reply for each operation.
     return replies as { readonly [Index in keyof Operations]: Reply };
@@ -149,15 +151,11 @@ export class EnsembleSession {
 
   /**
    * Resolves on the next watch event at or below `path`, or when the signal aborts. A closed connection also counts as
-   * an event, because events are missed while we are disconnected.
-   * @param isBackground - Whether the process may exit during the wait.
+   * an event, because events are missed while we are disconnected. The wait does not keep the process alive.
    */
-  event(path: string, signal: AbortSignal, isBackground: boolean): Promise<void> {
+  event(path: string, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      // The connection alone does not keep the process alive, so a timer does.
-      const awaited = isBackground ? undefined : setInterval(() => {}, MOST_MS);
       const end = (): void => {
-        clearInterval(awaited);
         this.waiting.delete(waiting);
         signal.removeEventListener("abort", end);
         resolve();

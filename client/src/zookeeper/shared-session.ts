@@ -5,12 +5,14 @@
 
 import { setMaxListeners } from "node:events";
 
-import { closed, type Limit } from "@quorate/calls";
+import { closed } from "@quorate/calls";
 import { OneAtATime } from "@quorate/kernel";
 import { ROOT, sync } from "@quorate/zookeeper/client";
 
 import { Validity } from "../validity.ts";
-import { type EnsembleOptions, EnsembleSession } from "./session.ts";
+import { type CallOptions, type EnsembleOptions, EnsembleSession } from "./session.ts";
+
+type JoinOptions = Pick<CallOptions, "limit" | "onFailure">;
 
 export class SharedSession {
   readonly ensemble: EnsembleSession;
@@ -26,7 +28,7 @@ export class SharedSession {
    */
   readonly deletions: OneAtATime = new OneAtATime();
   private readonly ttlMs: number;
-  /** Number of leases that use the session or are about to. */
+  /** Number of leases and entries of locks that use the session or are about to. */
   private leases = 0;
   /** Number of those that are still waiting in {@link join}. */
   private joining = 0;
@@ -54,13 +56,15 @@ export class SharedSession {
    * Adds a lease to the session's count until {@link leave} is called. Returns false if the session is no longer valid.
    * @throws QuorateError if no server answers.
    */
-  async join(limit?: Limit): Promise<boolean> {
+  async join(options: JoinOptions): Promise<boolean> {
     this.leases++;
     this.joining++;
     clearTimeout(this.idle);
     let hasJoined = false;
     try {
-      await this.ensemble.call(sync(ROOT), { mayRepeat: true, limit });
+      // A session that is not open yet has no time left. The `sync` opens it, or finds out that it has expired.
+      const isFresh = this.validity.leftMs > this.ttlMs / 3;
+      if (!isFresh) await this.ensemble.call(sync(ROOT), { ...options, mayRepeat: true });
       hasJoined = this.validity.isCertain;
     } catch (error) {
       if (!this.ensemble.isClosed) throw error;
@@ -117,7 +121,7 @@ export class SharedSessions {
    * Returns a valid session with these timeouts, and adds a lease to its count.
    * @throws QuorateError if no server answers or the client is closed.
    */
-  async join(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<SharedSession> {
+  async join(ttlSeconds: number, graceSeconds: number, options: JoinOptions): Promise<SharedSession> {
     const key = `${ttlSeconds}+${graceSeconds}`;
     while (!this.isClosed) {
       let session = this.current.get(key);
@@ -127,7 +131,7 @@ export class SharedSessions {
         for (const old of this.all) if (old.ensemble.isClosed) this.all.delete(old);
         this.all.add(session);
       }
-      if (await session.join(limit)) return session;
+      if (await session.join(options)) return session;
     }
     throw closed();
   }

@@ -7,20 +7,23 @@ import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeeper/client";
 
 import type { Keys } from "../keys.ts";
+import type { Place } from "../queue.ts";
 import type {
   Batch,
   ClusterMember,
   Commit,
   Committed,
   LiveOptions,
+  LockRequest,
   LockStatus,
+  OnFailure,
   Service,
   Session,
   State,
 } from "../service.ts";
 import { commit } from "./changes.ts";
 import { ZooKeeperLease } from "./lease.ts";
-import { readLocks } from "./lock-queue.ts";
+import { breakLock, OwnEntry, queuePath, readLocks } from "./lock-queue.ts";
 import { type EnsembleOptions, EnsembleSession } from "./session.ts";
 import { SharedSessions } from "./shared-session.ts";
 import { directoryOf, expectOk, isMissing, readState } from "./tree.ts";
@@ -34,7 +37,6 @@ const RETRY_MS = 1000;
 const READ = { mayRepeat: true };
 
 export class ZooKeeper implements Service {
-  readonly hasLockDelay = false;
   readonly hasSnapshots = false;
   private readonly leased: SharedSessions;
   private readonly session: EnsembleSession;
@@ -52,12 +54,22 @@ export class ZooKeeper implements Service {
     return commit(this.session.within(limit), changes);
   }
 
-  async openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session> {
-    return new ZooKeeperLease(await this.leased.join(ttlSeconds, graceSeconds, limit));
+  async openSession(ttlSeconds: number, limit?: Limit): Promise<Session> {
+    return new ZooKeeperLease(await this.leased.join(ttlSeconds, 0, { limit }));
+  }
+
+  async enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined> {
+    const directory = queuePath(this.session, request.name);
+    const shared = await this.leased.join(request.ttlSeconds, Math.ceil(request.lockDelayMs / 1000), { onFailure });
+    return new OwnEntry(shared, request, directory).enqueue(onFailure);
   }
 
   locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
     return readLocks(this.session.within(limit), names);
+  }
+
+  breakLock(name: string, limit?: Limit): Promise<number> {
+    return breakLock(this.session.within(limit), name);
   }
 
   watch(): AsyncGenerator<Batch, void, undefined> {
@@ -73,7 +85,7 @@ export class ZooKeeper implements Service {
     const isOver = (): boolean => signal.aborted;
     while (!isOver()) {
       // Start listening before the keys are read, so that no later change is missed.
-      const event = this.session.event(directory, signal, true);
+      const event = this.session.event(directory, signal);
       try {
         // Set the watch again before each read, because it is lost when the connection breaks. Repeating this is
         // harmless, since a server keeps only one such watch.

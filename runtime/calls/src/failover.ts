@@ -32,7 +32,7 @@ export interface RunOptions extends PauseOptions {
    */
   readonly unavailable?: (failure: NodeFailure, outcome: CallOutcome) => unknown;
   /** Called after each failed attempt, with the error that the call would throw if it gave up now. */
-  readonly onFailure?: (error: unknown) => void;
+  readonly onFailure?: ((error: unknown) => void) | undefined;
 }
 
 interface FailureOptions {

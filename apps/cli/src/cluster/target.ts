@@ -1,6 +1,6 @@
 /**
  * Finds the cluster for commands that use the client library. They accept the same addresses as `connect()`, and have
- * the same default.
+ * the same default. The lock commands also accept `chubby://`.
  */
 
 import { type Addresses, type ConnectOptions, readAddresses } from "@quorate/client";
@@ -15,7 +15,8 @@ export interface ClientFlags extends ClusterFlags {
   readonly passwordFile?: string;
 }
 
-export interface Target extends Addresses {
+export interface Target extends Omit<Addresses, "protocol"> {
+  readonly protocol: Addresses["protocol"] | "chubby";
   /** `url` and `options` are the arguments to pass to `connect`. */
   readonly url: string;
   readonly options: ConnectOptions;
@@ -33,9 +34,10 @@ export function targetOf(flags: ClientFlags): Target {
   return { ...addresses, url, options };
 }
 
-function addressesOf(url: string): Addresses {
+function addressesOf(url: string): Pick<Target, keyof Addresses> {
   try {
-    return readAddresses(url);
+    if (!url.includes("chubby://")) return readAddresses(url);
+    return { ...readAddresses(url.replaceAll("chubby://", "http://")), protocol: "chubby" };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     throw new CliError({ code: "usage", reason: `--endpoints: ${error.message}` });

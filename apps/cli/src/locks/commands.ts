@@ -2,7 +2,7 @@
 
 import { QuorateError } from "@quorate/calls";
 import { parseSequencer } from "@quorate/chubby/client";
-import type { LockStatus } from "@quorate/client";
+import { connect, type LockStatus } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
 
 import { withCell } from "../chubby/cell.ts";
@@ -12,11 +12,11 @@ import { type ClientFlags, targetOf } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { findLock, sequencerOf, statusOf, withClient } from "./named-lock.ts";
+import { findLock, readLocks, sequencerOf, statusOf, TIMEOUT_MS } from "./named-lock.ts";
 
 export async function list(prefix: string = "", flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await findLock(prefix, flags, true);
-  return print(await withClient(found, (q) => q.locks({ prefix: found.name })), flags, terminal);
+  return print(await readLocks(found, { prefix: found.name }), flags, terminal);
 }
 
 export async function info(name: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
@@ -32,9 +32,9 @@ export async function breakLock(name: string, flags: ClientFlags, terminal: Term
     const cell = { ...endpointsOf({ ...flags, endpoints: lock.url }, HTTP), tls: lock.options.tls };
     await operate(cell, "/chubby/break", { path: lock.name });
   } else {
-    const status = await statusOf(lock);
-    if (status === undefined) throw new QuorateError("refused", `the lock ${name} is not held`);
-    await withClient(lock, (q) => Promise.all(status.holders.map(({ id }) => q.delete(id))));
+    const q = connect(lock.url, { ...lock.options, timeoutMs: TIMEOUT_MS });
+    const holders = await q.breakLock(name).finally(() => q.close());
+    if (holders === 0) throw new QuorateError("refused", `the lock ${name} is not held`);
   }
   terminal.write(`${lock.name} was taken from its holders\n`);
   return EXIT.fine;
@@ -65,8 +65,9 @@ function print(locks: readonly LockStatus[], { json }: ClientFlags, terminal: Te
     terminal.write(`${JSON.stringify(locks)}\n`);
     return EXIT.fine;
   }
-  const rows = locks.map(({ name, isShared, holders, waiting }) => {
-    const state = holders.length === 0 ? "delayed" : isShared ? "shared" : "exclusive";
+  const rows = locks.map(({ name, isShared, permits, holders, waiting }) => {
+    const mode = isShared ? "shared" : permits > 1 ? `${permits} permits` : "exclusive";
+    const state = holders.length === 0 ? "delayed" : mode;
     const names = holders.map(({ id, value }) => (value === "" ? id : JSON.stringify(value.slice(0, 100))));
     return [name, state, String(holders[0]?.token ?? ""), names.join(", "), String(waiting)];
   });

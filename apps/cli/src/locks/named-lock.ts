@@ -1,12 +1,14 @@
 /** Resolves a lock name from the command line to a cluster and a lock in it. */
 
-import { connect, lockPath, type LockStatus, type Quorate } from "@quorate/client";
+import type { Keys, LockStatus } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
 
 import { locate } from "../chubby/cell.ts";
+import { lockPath } from "../chubby/locks.ts";
 import { endpointsOf } from "../cluster/endpoints.ts";
 import { type ClientFlags, type Target, targetOf } from "../cluster/target.ts";
 import { CliError } from "../errors.ts";
+import { lockClient } from "./lock-client.ts";
 
 export interface NamedLock extends Target {
   /** The lock's name. For Chubby, this is its path within the cell. */
@@ -16,7 +18,7 @@ export interface NamedLock extends Target {
 /**
  * How long a short command waits for an answer. A long-running command applies this limit only to its first request.
  */
-const TIMEOUT_MS = 5000;
+export const TIMEOUT_MS = 5000;
 
 export async function findLock(name: string, flags: ClientFlags, isPrefix: boolean = false): Promise<NamedLock> {
   if (name === "" && !isPrefix) throw new CliError({ code: "usage", reason: "the name of a lock cannot be empty" });
@@ -28,19 +30,19 @@ export async function findLock(name: string, flags: ClientFlags, isPrefix: boole
   return { ...target, endpoints, url: `chubby://${endpoints.join(",")}`, options, name: cell.path };
 }
 
-/** Runs `work` with a new client that has a short timeout, and closes the client afterwards. */
-export async function withClient<T>({ url, options }: Target, work: (q: Quorate) => Promise<T>): Promise<T> {
-  const q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
+/** Lists locks with a new client that has a short timeout. */
+export async function readLocks(target: Target, names: Keys): Promise<readonly LockStatus[]> {
+  const client = lockClient(target, TIMEOUT_MS);
   try {
-    return await work(q);
+    return await client.locks(names);
   } finally {
-    await q.close();
+    await client.close();
   }
 }
 
 /** Returns the lock's holders and waiters, or undefined if the lock is free. */
 export async function statusOf(lock: NamedLock): Promise<LockStatus | undefined> {
-  return (await withClient(lock, (q) => q.locks(lock.name)))[0];
+  return (await readLocks(lock, lock.name))[0];
 }
 
 /** Formats a sequencer, the proof of holding a lock that `quorate lock check` verifies. */

@@ -1,13 +1,14 @@
 /** `quorate lock run` and `quorate elect`: a command that runs only while this process holds a lock. */
 
 import { hasCode, pause, QuorateError } from "@quorate/calls";
-import { connect, type Lock, type LockOptions, processName, type Quorate } from "@quorate/client";
+import { processName } from "@quorate/client";
 
 import type { ClientFlags } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
+import { type Held, type LockClient, lockClient } from "./lock-client.ts";
 import { findLock, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
 
 /** Flags of the commands that hold a lock. `delay`, `ttl` and `wait` are in seconds. */
@@ -95,7 +96,7 @@ class Candidate {
   /** @param repeats - Whether the command runs again after a loss of the lock. */
   async run(repeats: boolean): Promise<ExitStatus> {
     const { wait } = this.flags;
-    const q = connect(this.lock.url, this.lock.options);
+    const client = lockClient(this.lock);
     const timer = wait && setTimeout(() => this.giveUp(`after ${wait} s`), 1000 * wait);
     for (const signal of PASSED) process.on(signal, this.onSignal);
     try {
@@ -105,29 +106,24 @@ class Candidate {
         if (!hasCode(error, "refused")) throw error;
       });
       for (const signal of STOPPING) process.on(signal, this.onSignal);
-      return await this.compete(q, repeats);
+      return await this.compete(client, repeats);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code === "refused") throw error;
       throw new CliError({ code: "passing", reason: error.summary });
     } finally {
       clearTimeout(timer);
       for (const signal of [...PASSED, ...STOPPING]) process.off(signal, this.onSignal);
-      await q.close();
+      await client.close();
     }
   }
 
-  private async compete(q: Quorate, repeats: boolean): Promise<ExitStatus> {
+  private async compete(client: LockClient, repeats: boolean): Promise<ExitStatus> {
     const { delay, ttl, value = "", shared = false, try: ifFree = false } = this.flags;
     const { signal } = this.stopping;
-    const options: LockOptions = { ttlMs: ttl && 1000 * ttl, lockDelayMs: 1000 * delay, value, shared, signal };
-    const { name } = this.lock;
-    const work = (held: Lock): Promise<ExitStatus> => this.hold(held);
+    const options = { ttlMs: ttl && 1000 * ttl, lockDelayMs: 1000 * delay, value, shared, ifFree, signal };
     for (;;) {
       try {
-        if (!ifFree) return await q.lock(name, work, options);
-        const tried = await q.tryLock(name, work, options);
-        if (tried.isAcquired) return tried.value;
-        throw new QuorateError("busy", `another process holds ${name}`);
+        return await client.hold(this.lock.name, (held) => this.hold(held), options);
       } catch (error) {
         if (hasCode(error, "cancelled")) throw signal.reason;
         if (!hasCode(error, "lost", "unavailable")) throw error;
@@ -139,7 +135,7 @@ class Candidate {
   }
 
   /** Runs the command while the lock is held, and terminates it if the lock is lost. */
-  private async hold({ token, signal }: Lock): Promise<ExitStatus> {
+  private async hold({ token, signal }: Held): Promise<ExitStatus> {
     const { shared = false, delay, leaveBackground = false } = this.flags;
     const sequencer = sequencerOf(this.lock, shared, token);
     const report = (text: string): void => this.terminal.warn(`quorate: ${text}`);

@@ -25,6 +25,13 @@ export interface GrpcMethod<Request, Response> {
   readonly response: MessageCodec<Response>;
 }
 
+/** What a unary call needs of a method, so that a caller can bring hand-written codecs. */
+export interface GrpcUnaryMethod<Request, Response> {
+  readonly path: string;
+  readonly request: { readonly toBytes: (message: Request) => Uint8Array };
+  readonly response: { readonly decode: (bytes: Uint8Array) => Response };
+}
+
 /** The certificates and the private key for TLS, in PEM format. */
 export interface GrpcTls {
   readonly ca?: string | Buffer | undefined;
@@ -158,7 +165,7 @@ export class GrpcConnection {
 
   /** Calls a method with one request and one response. The result has no `response` if the call failed. */
   unary<Request, Response>(
-    { path, request, response }: GrpcMethod<Request, Response>,
+    { path, request, response }: GrpcUnaryMethod<Request, Response>,
     message: Request,
     { timeoutMs, isOfAnySize = false, metadata, ...options }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {

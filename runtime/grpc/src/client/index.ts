@@ -5,6 +5,7 @@ export {
   type GrpcMethod,
   type GrpcStream,
   type GrpcTls,
+  type GrpcUnaryMethod,
   type OpenOptions,
 } from "./connection.ts";
 export { framed } from "./framing.ts";

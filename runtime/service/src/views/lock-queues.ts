@@ -1,7 +1,7 @@
 /**
  * Tracks the locks that clients implement on top of a key-value store. Each client adds an entry to a lock's queue, and
  * the oldest entry holds the lock. If that entry is a shared (read) lock, the shared entries directly behind it hold
- * the lock too.
+ * the lock too. An entry of our client's semaphore names its number of permits, and that many entries hold it.
  *
  * The state machines report these entries as they come and go, so listing the locks needs no search.
  */
@@ -15,6 +15,8 @@ interface Queue {
   /** The highest sequence number in `entries`, as long as that map is sorted. Infinity if it needs sorting. */
   last: number;
 }
+
+const PERMITS = /(?:^|\/)permits-(\d+)-[^/]*$/;
 
 export class LockQueues {
   private readonly queues: Map<string, Queue> = new Map();
@@ -51,10 +53,11 @@ export class LockQueues {
     const first: string[] = [];
     for (const entry of queue.entries.keys()) if (first.push(entry) === LISTED_PARTICIPANTS) break;
     const exclusive = first.findIndex((entry) => !isShared(entry));
-    const held = exclusive < 0 ? first.length : Math.max(1, exclusive);
+    const permits = Number(PERMITS.exec(first[0]!)?.[1] ?? 1);
+    const held = exclusive < 0 ? first.length : Math.max(permits, exclusive);
     return {
       name,
-      mode: exclusive === 0 ? "exclusive" : "shared",
+      mode: exclusive === 0 && permits === 1 ? "exclusive" : "shared",
       holders: first.slice(0, held).map(participantOf),
       waiters: first.slice(held).map(participantOf),
       more: queue.entries.size - first.length,

@@ -435,29 +435,6 @@ export class Chubby {
     return this.close();
   }
 
-  /**
-   * Closes the connection without ending the session, so that its locks stay held until it expires. If the client is
-   * already closing, it waits for that instead.
-   * @internal
-   */
-  abandon(): Promise<void> {
-    if (this.closing !== undefined) return this.closing;
-    this.closing = Promise.resolve();
-    this.isClosed = true;
-    this.live?.abandon();
-    this.master.close();
-    this.endLocks();
-    return this.closing;
-  }
-
-  /**
-   * Ends the session without waiting for changes in progress. Resolves when the master has confirmed that, or after 3 s.
-   * @internal
-   */
-  closeNow(): Promise<void> {
-    return (this.closing ??= this.endSession());
-  }
-
   private async end(timeoutMs: number): Promise<void> {
     const { running } = this.calls;
     const endMs = performance.now() + timeoutMs;

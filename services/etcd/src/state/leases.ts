@@ -102,12 +102,13 @@ export class LeaseTable {
 
 /**
  * Returns the name of the lock or election in which a key takes part, or undefined if it is an ordinary key. etcd's
- * clients use the key `NAME/LEASE`, and our client uses `NAME/quorate-lock-[shared-]LEASE`, where `LEASE` is the key's
- * own lease.
+ * clients use the key `NAME/LEASE`, where `LEASE` is the key's own lease. Our client's queues have a range of their own
+ * (docs/reference/lock-keys.md).
  */
 function lockOf(lease: string, key: Binary): Binary | undefined {
-  if (!key.endsWith(lease)) return undefined;
-  return /^(.*)\/(?:quorate-lock-(?:shared-)?)?$/s.exec(key.slice(0, -lease.length))?.[1];
+  const slash = key.lastIndexOf("/");
+  const isOfEtcd = slash >= 0 && key.length === slash + 1 + lease.length && key.endsWith(lease);
+  return isOfEtcd || key.startsWith("__quorate/locks/") ? key.slice(0, slash) : undefined;
 }
 
 /** Orders binary strings by their bytes. */

@@ -49,6 +49,10 @@ import {
   leaseRevokeRequest,
   type LeaseRevokeResponse,
   leaseRevokeResponse,
+  type LeaseTimeToLiveRequest,
+  leaseTimeToLiveRequest,
+  type LeaseTimeToLiveResponse,
+  leaseTimeToLiveResponse,
 } from "./lease-messages.ts";
 import { type WatchRequest, watchRequest, type WatchResponse, watchResponse } from "./watch-messages.ts";
 
@@ -68,6 +72,7 @@ export interface EtcdMethods {
   readonly leaseGrant: EtcdMethod<LeaseGrantRequest, LeaseGrantResponse>;
   readonly leaseRevoke: EtcdMethod<LeaseRevokeRequest, LeaseRevokeResponse>;
   readonly leaseKeepAlive: EtcdMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
+  readonly leaseTimeToLive: EtcdMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>;
   readonly memberList: EtcdMethod<MemberListRequest, MemberListResponse>;
   readonly authenticate: EtcdMethod<AuthenticateRequest, AuthenticateResponse>;
 }
@@ -106,6 +111,12 @@ export const METHODS: EtcdMethods = {
     request: leaseKeepAliveRequest,
     response: leaseKeepAliveResponse,
     isRead: false,
+  },
+  leaseTimeToLive: {
+    path: "/etcdserverpb.Lease/LeaseTimeToLive",
+    request: leaseTimeToLiveRequest,
+    response: leaseTimeToLiveResponse,
+    isRead: true,
   },
   memberList: {
     path: "/etcdserverpb.Cluster/MemberList",

@@ -9,6 +9,7 @@ export { ClientConnection, type ConnectionOptions, type Reply, type SessionKey }
 export { type NodeData, readChildren, readFailure, readNode, readStat } from "./replies.ts";
 export {
   check,
+  CONTAINER,
   create,
   EPHEMERAL,
   multi,

@@ -15,7 +15,7 @@ interface CreateOptions {
   /** The node's data with one character per byte, or null for a node without data. Default: empty. */
   readonly data?: string | null;
   readonly acl?: Acl;
-  /** {@link EPHEMERAL}, {@link SEQUENTIAL} or both. */
+  /** {@link EPHEMERAL}, {@link SEQUENTIAL}, both, or {@link CONTAINER}. */
   readonly flags?: number;
   readonly ttlMs?: number;
 }
@@ -24,7 +24,8 @@ interface CreateOptions {
 export const EPHEMERAL = 1;
 /** Create flag: the server appends a sequence number to the path. */
 export const SEQUENTIAL = 2;
-const CONTAINER = 4;
+/** Create flag: the servers delete the node some time after its last child. It cannot be combined with the others. */
+export const CONTAINER = 4;
 
 export function operation(op: number, write: (out: JuteWriter) => void): Operation {
   const out = new JuteWriter();

@@ -46,8 +46,8 @@ async function open(t: TestContext, settings: Partial<ServerSettings> = {}) {
 test("the locks of our client, Curator, kazoo and ZooKeeper's recipes have holders and waiters", async (t) => {
   const { locks, client } = await open(t);
   client.do(create("/job"));
-  const exclusive = "quorate-lock-4f-lock- _c_4f-lock- _c_4f-latch- _c_4f-__WRIT__ 4f__lock__ lock- write- 4f-n_";
-  const shared = "quorate-lock-shared-4f-lock- _c_4f-__READ__ 4f__rlock__ read-";
+  const exclusive = "lock-4f-lock- _c_4f-lock- _c_4f-latch- _c_4f-__WRIT__ 4f__lock__ lock- write- 4f-n_";
+  const shared = "shared-4f-lock- _c_4f-__READ__ 4f__rlock__ read-";
   for (const name of `${exclusive} ${shared}`.split(" ")) {
     const [first, second] = [new TestClient(client.store), new TestClient(client.store)];
     const { path } = first.do(create(`/job/${name}`, { flags, data: "web-1" }));

@@ -40,7 +40,7 @@ type Reader = Pick<Watcher, "identities">;
  */
 const SORTED = 1000;
 /** Matches the names of shared-lock nodes from our client, Curator, kazoo and ZooKeeper's recipe. */
-const SHARED = /^quorate-lock-shared-|(?:__READ__|__rlock__|read-)\d{10}$/;
+const SHARED = /^shared-|(?:__READ__|__rlock__|read-)\d{10}$/;
 const CHANGES: Partial<Record<EventType, Change["type"]>> = {
   [EventType.created]: "created",
   [EventType.dataChanged]: "changed",

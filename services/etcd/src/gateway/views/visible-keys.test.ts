@@ -157,7 +157,7 @@ test("changes have their kind and value, and a compaction among them is reported
 
 function contended(): EtcdStore {
   const store = new EtcdStore();
-  run(store, grant("c3"), put("job/quorate-lock-c3", "web-1", { lease: "c3" }));
+  run(store, grant("c3"), put("job/c3", "web-1", { lease: "c3" }));
   run(store, grant("a1"), put("job/a1", "", { lease: "a1" }));
   run(store, grant("b2"), put("job/b2", "web-2", { lease: "b2" }));
   return store;
@@ -166,7 +166,7 @@ function contended(): EtcdStore {
 test("the oldest key of a lock names its holder, also in a snapshot and after a new value", () => {
   const store = contended();
   assert.deepEqual(locksOf(store), ["job, exclusive, web-1, lease a1 web-2"]);
-  run(store, put("job/quorate-lock-c3", "new", { lease: "c3" }));
+  run(store, put("job/c3", "new", { lease: "c3" }));
   for (const each of [store, restored(snapshotOf(store))]) {
     assert.deepEqual(locksOf(each), ["job, exclusive, new, lease a1 web-2"]);
   }
@@ -180,11 +180,23 @@ test("the end of a lease or the deletion of a key ends its part in the lock", ()
   assert.deepEqual(locksOf(store), []);
 });
 
-test("shared keys hold a lock together, and other keys under a lease are no locks", () => {
+test("our client's shared entries and permits hold a lock together, and other keys under a lease are no locks", () => {
   const store = new EtcdStore();
-  for (const lease of ["a1", "b2"]) run(store, grant(lease), put(`job/quorate-lock-shared-${lease}`, lease, { lease }));
+  run(store, grant("a1"));
+  for (const [n, entry] of [
+    "job/shared",
+    "job/shared",
+    "pool/permits-2",
+    "pool/permits-2",
+    "pool/permits-2",
+  ].entries()) {
+    run(store, put(`__quorate/locks/v1/${entry}-f0-${n}`, `web-${n}`, { lease: "a1" }));
+  }
   run(store, put("services/web", "", { lease: "a1" }), put("other/a1"));
-  assert.deepEqual(locksOf(store), ["job, shared, a1 b2, "]);
+  assert.deepEqual(locksOf(store), [
+    "__quorate/locks/v1/job, shared, web-0 web-1, ",
+    "__quorate/locks/v1/pool, shared, web-2 web-3, web-4",
+  ]);
 });
 
 test("a user sees a lock only with the permission to read its whole queue", () => {

@@ -23,7 +23,7 @@ const UNFOLDED = 10;
  * One poll for changes examines at most this many changes of the store, including changes to keys that are not watched.
  */
 const EXAMINED = 50_000;
-const SHARED = /\/quorate-lock-shared-[^/]*$/;
+const SHARED = /\/shared-[^/]*$/;
 
 export class VisibleKeys {
   private readonly view: View;

@@ -1,0 +1,43 @@
+/** What the lock commands need of a service. etcd and ZooKeeper get it from the client library, and Chubby from its own client. */
+
+import { QuorateError } from "@quorate/calls";
+import { connect, type Keys, type Lock, type LockStatus } from "@quorate/client";
+
+import { ChubbyLocks } from "../chubby/locks.ts";
+import type { Target } from "../cluster/target.ts";
+
+export type Held = Pick<Lock, "token" | "signal">;
+
+export interface HoldOptions {
+  readonly ttlMs: number | undefined;
+  readonly lockDelayMs: number;
+  readonly value: string;
+  readonly shared: boolean;
+  /** Whether to fail as `busy` instead of waiting. */
+  readonly ifFree: boolean;
+  readonly signal: AbortSignal;
+}
+
+export interface LockClient {
+  /** Runs `work` under a lock, and fails as `Quorate.lock` does. */
+  hold<T>(name: string, work: (lock: Held) => Promise<T>, options: HoldOptions): Promise<T>;
+  locks(names: Keys): Promise<readonly LockStatus[]>;
+  close(): Promise<void>;
+}
+
+/** @param timeoutMs - The timeout of each request, if it is not the client's default. */
+export function lockClient({ protocol, url, endpoints, options }: Target, timeoutMs?: number): LockClient {
+  if (protocol === "chubby")
+    return new ChubbyLocks({ endpoints, timeoutMs, tls: options.tls, token: options.password });
+  const q = connect(url, { ...options, timeoutMs });
+  return {
+    async hold(name, work, { ifFree, ...lockOptions }) {
+      if (!ifFree) return q.lock(name, work, lockOptions);
+      const tried = await q.tryLock(name, work, lockOptions);
+      if (tried.isAcquired) return tried.value;
+      throw new QuorateError("busy", `another process holds ${name}`);
+    },
+    locks: (names) => q.locks(names),
+    close: () => q.close(),
+  };
+}

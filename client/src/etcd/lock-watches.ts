@@ -1,0 +1,228 @@
+/**
+ * Tells a client's places on etcd when they hold their lock, and when their entry is gone.
+ *
+ * For each queue in which the client has such places, it keeps a copy of the entries. It starts a watch, reads the queue once, and
+ * then applies the watch's events, so a handover costs no further request. All watches share one stream. If that stream breaks,
+ * everything begins again with a new read, which is also correct after a compaction or a restore.
+ */
+
+import { detached, hasCode, QuorateError } from "@quorate/calls";
+import {
+  type Binary,
+  binaryOf,
+  bytesOf,
+  type EventMessage,
+  type KeyValueMessage,
+  METHODS,
+  prefixEnd,
+  watchCreateRequest,
+  type WatchRequest,
+  type WatchResponse,
+} from "@quorate/etcd/wire";
+
+import { readLabel } from "../lock-keys.ts";
+import { holdersIn, type Mode, type Place } from "../queue.ts";
+import type { Endpoints, OpenStream } from "./endpoints.ts";
+import type { KeyRange } from "./messages.ts";
+import { PUT } from "./witness.ts";
+
+/** One stream of watches, from its opening until it breaks. */
+interface Watching {
+  readonly stream: OpenStream<WatchRequest, WatchResponse>;
+  /** The queues whose watches the server has yet to confirm. It confirms them in this order. */
+  readonly requested: QueueCopy[];
+  readonly byWatchId: Map<number, QueueCopy>;
+}
+
+export class QueueWatches {
+  private readonly endpoints: Endpoints;
+  /** The watched queues, by the prefix of their entries. */
+  private readonly queues = new Map<Binary, QueueCopy>();
+  private watching: Watching | undefined;
+  private isRunning = false;
+  private isClosed = false;
+
+  constructor(endpoints: Endpoints) {
+    this.endpoints = endpoints;
+  }
+
+  add(prefix: Binary, place: Place): void {
+    let queue = this.queues.get(prefix);
+    if (queue === undefined) {
+      this.queues.set(prefix, (queue = new QueueCopy(prefix)));
+      this.request(queue);
+    }
+    queue.add(place);
+    if (!this.isRunning) void detached(() => this.run());
+  }
+
+  remove(prefix: Binary, place: Place): void {
+    const queue = this.queues.get(prefix);
+    if (queue?.places.delete(place) !== true || queue.places.size > 0) return;
+    this.queues.delete(prefix);
+    this.cancel(queue);
+  }
+
+  /** Ends the stream if it has no watches, or if the client has given up on its node, which may never send another event. */
+  tidy(): void {
+    const stream = this.watching?.stream;
+    if (this.queues.size === 0 || stream?.isCurrent() === false) stream?.cancel();
+  }
+
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private async run(): Promise<void> {
+    this.isRunning = true;
+    const backoff = this.endpoints.backoff();
+    while (this.queues.size > 0 && !this.isClosed) {
+      try {
+        const stream = await this.endpoints.stream(METHODS.watch, { isBackground: true });
+        await this.follow({ stream, requested: [], byWatchId: new Map() }, () => backoff.reset());
+      } catch (error) {
+        for (const queue of this.queues.values()) queue.fail(error);
+      }
+      await backoff.wait({ isBackground: true });
+    }
+    this.isRunning = false;
+  }
+
+  /** Watches all queues on a new stream, until it ends. */
+  private async follow(watching: Watching, onWatching: () => void): Promise<void> {
+    const { stream, requested, byWatchId } = watching;
+    this.watching = watching;
+    for (const queue of this.queues.values()) this.request(queue);
+    for await (const { created, canceled, watchId, events } of stream.responses) {
+      const queue = created ? requested.shift() : byWatchId.get(watchId);
+      if (queue === undefined) continue;
+      if (canceled) {
+        // Usually the login has expired, and a new connection helps. The read shows whether the user has lost the right instead.
+        void this.load(queue, watching);
+        break;
+      }
+      if (created) {
+        byWatchId.set((queue.watchId = watchId), queue);
+        if (queue.places.size === 0) this.cancel(queue);
+        else void this.load(queue, watching);
+        onWatching();
+      } else queue.apply(events);
+    }
+    this.watching = undefined;
+    stream.cancel();
+    if (this.queues.size > 0) stream.leave();
+  }
+
+  /**
+   * Asks for a watch from the current revision on. We could ask for the revision of our entry instead, but etcd serves a watch that
+   * begins in the past only every 100 ms.
+   */
+  private request(queue: QueueCopy): void {
+    queue.watchId = undefined;
+    const value = watchCreateRequest.create(queue.range);
+    this.watching?.requested.push(queue);
+    this.watching?.stream.send({ requestUnion: { type: "createRequest", value } });
+  }
+
+  private cancel({ watchId }: QueueCopy): void {
+    if (watchId === undefined || this.watching?.byWatchId.delete(watchId) !== true) return;
+    this.watching.stream.send({ requestUnion: { type: "cancelRequest", value: { watchId } } });
+  }
+
+  private async load(queue: QueueCopy, { stream }: Watching): Promise<void> {
+    try {
+      await queue.load(async () => {
+        const request = { ...queue.range, keysOnly: true };
+        const { header, kvs } = await this.endpoints.call(METHODS.range, request, { isBackground: true });
+        return { revision: header?.revision ?? 0, kvs };
+      });
+    } catch (error) {
+      queue.fail(error);
+      if (hasCode(error, "unavailable")) stream.cancel();
+    }
+  }
+}
+
+interface Entry extends Mode {
+  readonly key: Binary;
+  readonly modRevision: number;
+}
+
+/** The entries of one queue at some revision, and this client's places in it. */
+class QueueCopy {
+  readonly range: KeyRange;
+  readonly places = new Set<Place>();
+  /** The id of the queue's watch on the current stream, once the server has confirmed it. */
+  watchId: number | undefined;
+  /** The entries by key, with the oldest first. */
+  private entries = new Map<Binary, Entry>();
+  /** The entries include all changes up to this revision. */
+  private revision = 0;
+  /** While the queue is being read, the events that have arrived meanwhile. */
+  private early: (readonly EventMessage[])[] | undefined;
+
+  constructor(prefix: Binary) {
+    this.range = { key: bytesOf(prefix), rangeEnd: bytesOf(prefixEnd(prefix)) };
+  }
+
+  add(place: Place): void {
+    this.places.add(place);
+    if (place.token <= this.revision) this.tellPlaces();
+  }
+
+  /** Replaces the entries with what `read` returns. The watch must have begun before, so that no later change is missed. */
+  async load(read: () => Promise<{ revision: number; kvs: readonly KeyValueMessage[] }>): Promise<void> {
+    const early: typeof this.early = [];
+    this.early = early;
+    const earlierPlaces = [...this.places];
+    const { revision, kvs } = await read();
+    // A new stream has begun another read.
+    if (this.early !== early) return;
+    this.early = undefined;
+    this.revision = revision;
+    const entries = kvs.toSorted((a, b) => a.createRevision - b.createRevision).map(entryOf);
+    this.entries = new Map(entries.map((entry) => [entry.key, entry]));
+    // The read cannot be older than these places, unless the cluster was restored to a time before they joined.
+    for (const place of earlierPlaces) if (place.token > revision) place.lose();
+    this.apply(early.flat());
+  }
+
+  apply(events: readonly EventMessage[]): void {
+    if (this.early !== undefined) return void this.early.push(events);
+    const known = this.revision;
+    for (const { type, kv } of events) {
+      if (kv === undefined || kv.modRevision <= known) continue;
+      const entry = entryOf(kv);
+      if (type === PUT) this.entries.set(entry.key, entry);
+      else this.entries.delete(entry.key);
+      this.revision = kv.modRevision;
+    }
+    this.tellPlaces();
+  }
+
+  /**
+   * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost. After a refusal
+   * the places are lost, because we could no longer notice that their entries were deleted.
+   */
+  fail(error: unknown): void {
+    if (!(error instanceof QuorateError)) throw error;
+    if (error.code === "refused") for (const place of this.places) place.lose();
+  }
+
+  private tellPlaces(): void {
+    const holders = new Set(holdersIn(this.entries.values()));
+    for (const place of this.places) {
+      // The watch has not reported this entry yet.
+      if (place.token > this.revision) continue;
+      const entry = this.entries.get(place.id);
+      if (entry?.modRevision !== place.token) place.lose();
+      else if (holders.has(entry)) place.grant();
+    }
+  }
+}
+
+function entryOf(kv: KeyValueMessage): Entry {
+  const key = binaryOf(kv.key);
+  const { permits, isShared } = readLabel(key);
+  return { key, modRevision: kv.modRevision, permits, isShared };
+}
