@@ -54,6 +54,7 @@ declare -A recipes=(
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7"
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
+  [redlock]="from_npm ioredis@5 redlock@5.0.0-beta.2" # For bench/.
   [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12 $(node -p process.versions.modules)"

@@ -2,7 +2,7 @@
  * Says for each product which benchmarks the summary runs, and which of their rows it shows. Where a benchmark has both
  * a load that suits Quorate and one that does not, the summary shows both.
  *
- * The sizes are chosen so that all products together take less than six minutes on two cores.
+ * The sizes are chosen so that all products together take about seven minutes on two cores.
  */
 
 import { execFileSync } from "node:child_process";
@@ -24,6 +24,19 @@ export interface Product {
 const RATE = { unit: "/s", better: "higher" } as const;
 const MEMORY = { unit: "MB", better: "lower" } as const;
 const CPU_TIME = { unit: "µs", better: "lower" } as const;
+
+function locks(): readonly Comparison[] {
+  const cell = runBenchmark(["locks", "--quick"], { MS: 1500 });
+  const rates = (load: string) => ({
+    ...RATE,
+    ours: cell("per s", { load, system: "quorate" }),
+    theirs: cell("per s", { load, system: "redlock" }),
+  });
+  return [
+    { what: "locks taken and released, 64 callers", ...rates("64 callers, separate names") },
+    { what: "locks taken and released, one caller", ...rates("one caller") },
+  ];
+}
 
 function etcd(): readonly Comparison[] {
   const cell = runBenchmark(["etcd", "--quick"], { MS: 1000, ROUNDS: 3 });
@@ -177,6 +190,7 @@ const etcdPeer = (): string => `etcd ${versionFrom(etcdProgram("etcd"), "--versi
 
 /** All products, in the order of the table's rows. Each key is the name that `--only` accepts. */
 export const PRODUCTS: Readonly<Record<string, Product>> = {
+  locks: { name: "Distributed lock", peer: () => `Redlock ${peerVersion("redlock", "redlock")}`, measure: locks },
   etcd: { name: "etcd API", peer: etcdPeer, measure: etcd },
   zookeeper: { name: "ZooKeeper API", peer: () => `ZooKeeper ${debianVersion("zookeeper")}`, measure: zooKeeper },
   serf: { name: "Serf agent", peer: () => `Serf ${debianVersion("serf")}`, measure: serf },

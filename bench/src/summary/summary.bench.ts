@@ -1,12 +1,12 @@
 /**
- * Compares every product with its original, by running short forms of the other benchmarks. It takes about five
- * minutes on two cores, and needs the peers that `npm run peers -- debian etcd hocuspocus redis solidity` installs.
+ * Compares every product with its original, by running short forms of the other benchmarks. It takes about seven
+ * minutes on two cores, and needs the peers that `npm run peers -- debian etcd hocuspocus redis redlock solidity` installs.
  *
  *     npm run bench -w bench -- summary [--write] [--only etcd,serf]
  *
  * `--write` also updates the tables in README.md and bench/README.md, and the plot. It refuses to do so while the
  * machine has other work. Each product's result is kept in bench/summary.json, so `--only` can repeat some products and
- * leave the others as they are. The products are etcd, zookeeper, serf, chubby, raft, documents, transactions, mesh,
+ * leave the others as they are. The products are locks, etcd, zookeeper, serf, chubby, raft, documents, transactions, mesh,
  * crdts and ethereum.
  */
 

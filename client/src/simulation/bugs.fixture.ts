@@ -78,7 +78,7 @@ export const BUGS: readonly PastBug[] = [
   {
     sentence: "work begins although the lease ran out while the process was paused",
     fixedIn: "4760e62b",
-    edit: ["lock.js", "throw lostLock(name);", ";"],
+    edit: ["queue.js", "!this.lease.isCertain", "false"],
     recipe: "lead",
     symptom: /work began under/,
   },
