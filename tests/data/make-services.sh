@@ -22,6 +22,7 @@ cd "$here/../.."
 node --input-type=module <<'END'
 import { execFileSync } from "node:child_process";
 import { connect } from "quorate";
+import { Chubby } from "quorate/chubby";
 import { Transactions } from "quorate/transactions";
 import { createWalletClient, http, publicActions } from "viem";
 import { mnemonicToAccount } from "viem/accounts";
@@ -30,7 +31,8 @@ import { hardhat } from "viem/chains";
 const quorate = (input, ...words) =>
   execFileSync(process.execPath, ["apps/cli/bin/quorate.mjs", ...words, "--port-base", "27000"], { input });
 const endpoints = ["127.0.0.1:27000", "127.0.0.1:27020", "127.0.0.1:27040"];
-const stores = [connect("zookeeper://127.0.0.1:27003"), connect(endpoints.map((each) => `chubby://${each}`))];
+const zookeeper = connect("zookeeper://127.0.0.1:27003");
+const cell = new Chubby({ endpoints });
 const transactions = new Transactions({ endpoints });
 const account = mnemonicToAccount(`${"test ".repeat(11)}junk`);
 const transport = http("http://127.0.0.1:27007");
@@ -39,11 +41,12 @@ let text = "";
 
 /** Uses each service. The sessions stay open. */
 async function write(name) {
-  for (const store of stores) {
-    await store.put(`config/${name}`, name);
-    await (await store.lease({ ttlMs: 30_000 })).put(`nodes/${name}`, name);
-    await new Promise((held) => store.lock(name, () => new Promise(() => held())));
-  }
+  await zookeeper.put(`config/${name}`, name);
+  await (await zookeeper.lease({ ttlMs: 30_000 })).put(`nodes/${name}`, name);
+  await new Promise((held) => zookeeper.lock(name, () => new Promise(() => held())));
+  await cell.open(`/config/${name}`, { create: "may", contents: name });
+  await cell.open(`/nodes/${name}`, { create: "may", isEphemeral: true, contents: name });
+  await cell.lock(`/locks/${name}`);
   await transactions.run(async (tx) => {
     for (const space of ["left", "right"]) await tx.keyspace(space).put(name, name);
   }, { key: name });

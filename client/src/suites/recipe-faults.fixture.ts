@@ -83,5 +83,20 @@ export function testRecipeFaults(server: string, start: () => Promise<FaultyClus
       await reader.delete({ prefix: "web.instances/" });
       await until("a deleted registration returns", isRenewed);
     });
+
+    await t.test("discovery keeps its addresses while all servers are frozen for longer than their TTL", async () => {
+      for (const address of ["a:80", "b:80"]) await client().register("api", address, { ttlMs: 4000 });
+      const reader = client();
+      const lists: (readonly string[])[] = [];
+      await reader.discover("api", (addresses) => lists.push(addresses));
+      const instances = async () => (await reader.list({ prefix: "api.instances/" })).map(({ key }) => key);
+      const before = await instances();
+      await cluster.freeze(10_000);
+      await until("only new registrations are left", async () => {
+        const now = await instances();
+        return now.length === 2 && !now.some((key) => before.includes(key));
+      });
+      assert.deepEqual(lists, []);
+    });
   });
 }

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { after, type TestContext } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 
 import { nodeSettings, RunningNode } from "@quorate/server";
 import { atEnd } from "@quorate/testkit/cleanup";
@@ -33,6 +34,8 @@ export interface FaultyCluster {
   readonly crash: (name: string) => Promise<void>;
   readonly restart: (name: string) => Promise<void>;
   readonly cut: (name: string) => Promise<void>;
+  /** Freezes all nodes for some time. */
+  readonly freeze: (ms: number) => Promise<void>;
   readonly stop: () => Promise<void>;
 }
 
@@ -63,16 +66,24 @@ export async function startEtcd(t: TestContext): Promise<Server> {
 }
 
 /** Starts a Quorate cluster that speaks ZooKeeper's protocol. */
-export async function startZooKeeperCluster(): Promise<FaultyCluster> {
-  const cluster = await Cluster.start({ services: ["zookeeper"] });
+export const startZooKeeperCluster = (): Promise<FaultyCluster> => startCluster("zookeeper");
+
+/** Starts a Quorate cluster with one service. */
+export async function startCluster(service: "etcd" | "zookeeper"): Promise<FaultyCluster> {
+  const cluster = await Cluster.start({ services: [service] });
   const { nodes } = cluster;
   return {
     nodes,
-    endpoints: nodes.map((name) => `zookeeper://${cluster.address(name, "zookeeper")}`),
+    endpoints: nodes.map((name) => `${service}://${cluster.address(name, service)}`),
     leader: () => cluster.leader(),
     crash: (name) => cluster.crash(name),
     restart: (name) => cluster.restart(name),
     cut: (name) => cluster.cut(name),
+    async freeze(ms) {
+      for (const name of nodes) await cluster.pause(name);
+      await pause(ms);
+      await cluster.heal();
+    },
     stop: () => cluster.close(),
   };
 }
@@ -120,6 +131,7 @@ export async function startEtcdCluster(): Promise<FaultyCluster> {
     },
     // Pausing the member leaves its connections open, but neither peers nor clients get an answer.
     cut: (name) => Promise.resolve(cluster.process(name).pause()),
+    freeze: (ms) => freeze(cluster.pids, ms),
     stop: () => cluster.stop(),
   };
 }
@@ -135,8 +147,15 @@ export async function startZooKeeperEnsemble(): Promise<FaultyCluster> {
     crash: (name) => ensemble.kill(Number(name)),
     restart: (name) => ensemble.restart(Number(name)),
     cut: (name) => Promise.resolve(ensemble.signal(Number(name), "SIGSTOP")),
+    freeze: (ms) => freeze(ensemble.pids, ms),
     stop: () => ensemble.stop(),
   };
+}
+
+async function freeze(pids: readonly number[], ms: number): Promise<void> {
+  for (const pid of pids) process.kill(pid, "SIGSTOP");
+  await pause(ms);
+  for (const pid of pids) process.kill(pid, "SIGCONT");
 }
 
 /** A proxy in front of a server, and a client that uses it. Both are closed after the test. */

@@ -96,11 +96,11 @@ test("every way to get a client gives an instance of the exported class", async 
     "class.mjs",
     `import { connect, Quorate } from "quorate";
     import { Cluster } from "quorate/testing";
-    const cluster = await Cluster.start({ nodes: 1, services: ["etcd", "chubby"] });
-    const chubby = connect("chubby://" + cluster.address("n1", "http"));
-    await chubby.put("a", "1");
-    console.log(Quorate.name, chubby instanceof Quorate, cluster.connect() instanceof Quorate);
-    await chubby.close();
+    const cluster = await Cluster.start({ nodes: 1 });
+    const q = connect(cluster.endpoints);
+    await q.put("a", "1");
+    console.log(Quorate.name, q instanceof Quorate, cluster.connect() instanceof Quorate);
+    await q.close();
     await cluster.close();`,
   );
   assert.equal(await installed.succeeds("node class.mjs"), "Quorate true true\n");

@@ -33,7 +33,7 @@ const CLIENT_PAGES = [
 const NEED_OTHER_SERVERS = new Set([
   "Connect",
   "Logging",
-  "ZooKeeper and Chubby",
+  "ZooKeeper",
   "Turn on authentication without downtime",
   "When the server is restored or emptied",
 ]);

@@ -93,7 +93,9 @@ class Instance extends Program {
 
 /** Returns the whole program of a page in `docs/guides`. */
 function programOf(page: string): string {
-  return [...filesOf(`docs/guides/${page}.md`).values()][0]!;
+  const files = filesOf(`docs/guides/${page}.md`);
+  // The lock's page has an earlier file, which needs a database.
+  return files.get("invoices.ts") ?? [...files.values()][0]!;
 }
 
 async function start(t: TestContext, page: string, variables: Variables = {}): Promise<Instance> {

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 
-import { connect, type Lock, QuorateError } from "quorate";
+import { connect, QuorateError } from "quorate";
+import { Chubby } from "quorate/chubby";
 
 import { type Cluster, NAMES } from "@quorate/testkit/cluster";
 import { Transactions } from "@quorate/transactions/client";
@@ -17,7 +18,7 @@ import { Clients, KEYSPACES, patiently, type Round, THINK_MS, type Workload } fr
 
 const LEASE_S = 2;
 
-const PORTS = { etcd: 2, zookeeper: 3, chubby: 0 } as const;
+const PORTS = { etcd: 2, zookeeper: 3 } as const;
 
 /** The URL with which our client reaches a service on all nodes. */
 export function addressOf(cluster: Cluster, service: keyof typeof PORTS): string {
@@ -161,35 +162,68 @@ export function leases({ cluster, name, after }: Round): Workload {
   return new Clients(steps);
 }
 
+/** A lock while it is held, with the counter that it protects. */
+interface Counting {
+  readonly token: number;
+  readonly signal: AbortSignal;
+  readonly read: () => Promise<string | undefined>;
+  readonly write: (value: string) => Promise<unknown>;
+}
+
+/** Connects a client, and returns a function that runs some work under the round's lock. */
+function lockerOf(service: keyof typeof PORTS | "chubby", { cluster, name, after }: Round) {
+  const key = `${name}/counter`;
+  const options = () => ({ signal: AbortSignal.timeout(30_000) });
+  if (service !== "chubby") {
+    const q = connect(addressOf(cluster, service));
+    after(() => q.close());
+    return (work: (lock: Counting) => Promise<void>) =>
+      q.lock(
+        `${name}-lock`,
+        (lock) => work({ ...lock, read: () => q.get(key), write: (value) => lock.put(key, value) }),
+        options(),
+      );
+  }
+  const cell = new Chubby({ endpoints: cluster.names.map((each) => cluster.http(each)) });
+  after(() => cell.close());
+  return async (work: (lock: Counting) => Promise<void>): Promise<void> => {
+    // The counter is the lock's own file.
+    await using lock = await cell.lock(`/${key}`, options());
+    const read = async () => new TextDecoder().decode((await cell.read(`/${key}`))?.contents);
+    const write = async (value: string): Promise<void> => {
+      if (!(await cell.writeAsHolder(lock, `/${key}`, value))) throw new QuorateError("lost", "the lock is lost");
+    };
+    await work({ token: lock.generation, signal: lock.signal, read, write });
+  };
+}
+
 /**
  * A workload in which two clients increment a counter under a lock. It checks that they never hold the lock together,
  * that fencing tokens increase, and that a former holder's writes are rejected. No number may therefore be written
  * twice.
  */
-export function locks(service: keyof typeof PORTS): (round: Round) => Workload {
-  return ({ cluster, name, after, note }) => {
-    const key = `${name}/counter`;
-    const holders = new Set<Lock>();
+export function locks(service: keyof typeof PORTS | "chubby"): (round: Round) => Workload {
+  return (round) => {
+    const { cluster, note } = round;
+    const holders = new Set<Counting>();
     const written: { readonly number: number; readonly token: number }[] = [];
     let overlap: readonly number[] | undefined;
     const steps = [0, 1].map(() => {
-      const q = connect(addressOf(cluster, service));
-      after(() => q.close());
-      const increment = async (lock: Lock): Promise<void> => {
+      const underLock = lockerOf(service, round);
+      const increment = async (lock: Counting): Promise<void> => {
         const others = [...holders].filter(({ signal }) => !signal.aborted);
         if (others.length > 0 && !lock.signal.aborted) overlap = [lock.token, others[0]!.token];
         holders.add(lock);
         try {
-          const number = Number((await q.get(key)) ?? 0) + 1;
-          await lock.put(key, String(number));
+          const number = Number((await lock.read()) ?? 0) + 1;
+          await lock.write(String(number));
           written.push({ number, token: lock.token });
         } finally {
           holders.delete(lock);
         }
       };
       return async (): Promise<void> => {
-        const signal = AbortSignal.timeout(30_000);
-        await q.lock(`${name}-lock`, increment, { signal }).catch((error: unknown) => {
+        await underLock(increment).catch((error: unknown) => {
           if (error instanceof QuorateError && error.code === "lost") note(`${service} lock lost`);
         });
       };

@@ -17,7 +17,9 @@ import { withServers } from "@quorate/testkit/servers";
 import { addressOf } from "./keys.ts";
 import { type Fault, operatorVariables, PATIENCE_MS, patiently } from "./workload.ts";
 
-const STORES = ["etcd", "zookeeper", "chubby"] as const;
+const STORES = ["etcd", "zookeeper"] as const;
+
+const cellOf = (cluster: Cluster) => ["--endpoints", cluster.names.map((name) => cluster.http(name)).join(",")];
 
 /** Number of members added so far. Each gets a new name, because a removed member's name cannot be reused. */
 let added = 0;
@@ -31,13 +33,14 @@ export const OPERATIONS: Readonly<Record<string, Fault>> = {
       await using q = connect(addressOf(cluster, store));
       await patiently(`${store} stores a key`, () => q.put(key, value));
     }
+    await command("file", "set", `/${key}`, value, ...cellOf(cluster));
     // Take the backup from a member that has just restarted. The backup must be up to date, even though that member
     // starts from an older checkpoint.
     await cluster.kill(victim);
     cluster.launch(victim);
     const file = path.join(cluster.directory, "backup");
     await command("backup", file, "--endpoints", cluster.http(victim));
-    await withServers(new Cluster({ names: ["n1"], services: STORES.join(",") }), async (copy) => {
+    await withServers(new Cluster({ names: ["n1"], services: [...STORES, "chubby"].join(",") }), async (copy) => {
       const place = ["--data-dir", copy.dataDir("n1"), "--cluster", `n1=${copy.peer("n1")}`];
       await command("restore", file, "--name", "n1", ...place, "--force");
       copy.launch("n1");
@@ -46,6 +49,8 @@ export const OPERATIONS: Readonly<Record<string, Fault>> = {
         const found = await patiently(`the restored ${store} answers`, () => q.get(key));
         assert.equal(found, value, `the backup has the write that ${store} acknowledged before it`);
       }
+      const saved = await command("file", "get", `/${key}`, ...cellOf(copy));
+      assert.equal(saved, value, "the backup has the write that chubby acknowledged before it");
     });
     fs.rmSync(file);
   },
@@ -93,9 +98,16 @@ export async function growFromOneNode(cluster: Cluster): Promise<void> {
 }
 
 /** Repeats a `quorate` command until it succeeds, as an operator would while a leader changes. */
-function command(...words: readonly string[]): Promise<void> {
+function command(...words: readonly string[]): Promise<string> {
   return patiently(`quorate ${words.slice(0, 2).join(" ")} succeeds`, async () => {
-    const { status, stderr } = await run(process.execPath, [COMMAND, ...words], "", PATIENCE_MS, operatorVariables());
+    const { status, stdout, stderr } = await run(
+      process.execPath,
+      [COMMAND, ...words],
+      "",
+      PATIENCE_MS,
+      operatorVariables(),
+    );
     if (status !== 0) throw new Error(stderr);
+    return stdout;
   });
 }

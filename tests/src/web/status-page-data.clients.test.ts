@@ -18,6 +18,7 @@ import { ClientConnection, create } from "@quorate/zookeeper/client";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 import { connect } from "quorate";
+import { Chubby } from "quorate/chubby";
 
 const cluster = new Cluster({ services: "etcd,zookeeper,chubby,transactions,ethereum" });
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
@@ -25,11 +26,8 @@ const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
 const problems: string[] = [];
 const addresses = (scheme: string, offset: number): string =>
   `${scheme}://${NAMES.map((name) => `${cluster.host}:${cluster.base(name) + offset}`).join(",")}`;
-const clients = {
-  etcd: connect(addresses("etcd", 2)),
-  zookeeper: connect(addresses("zookeeper", 3)),
-  chubby: connect(addresses("chubby", 0)),
-};
+const clients = { etcd: connect(addresses("etcd", 2)), zookeeper: connect(addresses("zookeeper", 3)) };
+const cells = [0, 1].map(() => new Chubby({ endpoints: NAMES.map((name) => cluster.http(name)) }));
 const rows = page.locator("#entries tbody tr");
 const link = (name: string) => page.getByRole("link", { name, exact: true });
 const button = (name: string) => page.getByRole("button", { name, exact: true });
@@ -44,7 +42,7 @@ before(async () => {
 
 after(async () => {
   await browser.close();
-  await Promise.all(Object.values(clients).map((client) => client.close()));
+  await Promise.all([...Object.values(clients), ...cells].map((client) => client.close()));
   await cluster.stop();
   assert.deepEqual(problems, []);
 });
@@ -148,12 +146,19 @@ test("locks have their holders and waiters by name, and the charts have axes", a
     held.push(client.lock("invoices", () => new Promise<void>((end) => ends.push(end)), { value: "web-1" }));
     await row.locator("[data-label='Held by']").getByText("web-1").waitFor();
     held.push(client.lock("invoices", () => {}, { value: "web-2" }));
-    // In Chubby only the holder can write its name into the lock file, so a waiter is shown by its session.
-    await row
-      .locator("[data-label=Waiting]")
-      .getByText(group === "chubby" ? /session \d/ : "web-2")
-      .waitFor();
+    await row.locator("[data-label=Waiting]").getByText("web-2").waitFor();
   }
+  const lockFile = (cell: number) => cells[cell]!.lock("/locks/invoices");
+  const first = await lockFile(0);
+  await cells[0]!.writeAsHolder(first, "/locks/invoices", "web-1");
+  ends.push(() => void first.release());
+  held.push(lockFile(1).then((second) => second.release()));
+  // In Chubby only the holder can write its name into the lock file, so a waiter is shown by its session.
+  await page
+    .locator("#locks-chubby tr", { hasText: "invoices" })
+    .locator("[data-label=Waiting]")
+    .getByText(/session \d/)
+    .waitFor();
   await page.locator("tr", { hasText: "scheduler" }).getByText("cron-7").waitFor();
   await checkLooks("locks");
 
@@ -172,7 +177,8 @@ test("locks have their holders and waiters by name, and the charts have axes", a
   await Promise.all(held);
   await page.getByText("invoices").first().waitFor({ state: "detached" });
   // The lock file still contains the previous holder's name, which the page must not show for the new holder.
-  await clients.chubby.lock("invoices", () => page.getByText(/invoices held by session \d+$/).waitFor());
+  await using _ = await lockFile(1);
+  await page.getByText(/invoices held by session \d+$/).waitFor();
 });
 
 test("an operator sees the transactions in doubt", async (t) => {

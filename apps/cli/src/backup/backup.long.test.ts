@@ -86,7 +86,6 @@ test("a backup and a recovery keep the writes of each replicated service, also t
       addressIn(line, "etcd"),
       addressIn(line, "keyspace-orders"),
       `zookeeper://${addressIn(line, "zookeeper")}`,
-      `chubby://${http}`,
     ];
     const transactions = new Transactions({ endpoints: [http] });
     t.after(() => transactions.close());
@@ -98,6 +97,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
     await using q = connect(address);
     await q.put("saved", valueOf(index));
   }
+  await ask("file", "set", "/saved", valueOf(3), ...old.at);
   const order = ({ transactions }: typeof old) =>
     transactions.commit((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
   const { tx } = await order(old);
@@ -123,6 +123,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
       await using q = connect(address);
       assert.equal(await q.get("saved"), valueOf(index));
     }
+    assert.equal((await ask("file", "get", "/saved", ...restored.at)).stdout, valueOf(3));
     assert.equal((await order(restored)).tx, tx, "the ledger has the idempotency key");
     assert.match((await ask("documents", "export", ...notes, ...restored.at)).stdout, /^saved/);
     await until("the values are in files", async () => {

@@ -15,14 +15,15 @@ test("commands under a lock", NEEDS_SIGNALS, async (t) => {
   for (const [service, url] of Object.entries(urls)) {
     await t.test(`${service}: the command and the client exclude each other, also after a break`, async (t) => {
       const at = ["--endpoints", url];
-      await using q = connect(url);
-      const refused = await q.lock("job", () => ask("lock", "run", "job", "--try", ...at, "true"));
-      assert.equal(refused.status, 75, refused.stderr);
+      const tryLock = () => ask("lock", "run", "job", "--try", ...at, "true");
+      await using q = service === "chubby" ? undefined : connect(url);
+      if (q !== undefined) assert.equal((await q.lock("job", tryLock)).status, 75);
 
       const holder = new Running(t, ["lock", "run", "job", "--", "sh", "-c", STUBBORN], { QUORATE_ENDPOINTS: url });
       const [pid, sequencer = ""] = (await holder.line(() => true)).split(" ");
       try {
-        const isBusy = async () => assert.equal((await q.tryLock("job", () => {})).isAcquired, false);
+        const isBusy = async () =>
+          assert.ok(q ? !(await q.tryLock("job", () => {})).isAcquired : (await tryLock()).status === 75);
         await isBusy();
         const { stdout } = await ask("lock", "ls", ...at);
         assert.match(stdout, /job +exclusive/);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { pause } from "@quorate/calls";
-import { connect } from "@quorate/client";
 
 import { ask, Running } from "../harness.fixture.ts";
 import { startNode } from "./locks.fixture.ts";
@@ -22,8 +21,8 @@ test("leaders stop during a long outage, and candidates and watches outlast it",
     pair.flatMap(({ lines }) => lines).filter((line) => line === text).length;
   for (const url of Object.values(urls)) {
     const pair = [1, 2].map(() => new Running(t, ["elect", "job", "--endpoints", url, "--", "sh", "-c", COMMAND]));
-    await using q = connect(url);
-    while ((await q.locks("job"))[0]?.waiting !== 1 || count(pair, "leads") === 0) await pause(50);
+    const hasWaiter = async () => (await ask("lock", "info", "job", "--endpoints", url)).stdout.endsWith(" 1\n");
+    while (!(await hasWaiter()) || count(pair, "leads") === 0) await pause(50);
     elections.push(pair);
   }
   node.child.kill("SIGSTOP");

@@ -1,0 +1,100 @@
+/** Tests what the client's locks cost on etcd's API, and how they clean up their shared lease. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test, type TestContext } from "node:test";
+
+import { GrpcConnection } from "@quorate/grpc/client";
+import { until } from "@quorate/testkit/wait";
+
+import type { Lock } from "../index.ts";
+import { startNode, startProxy } from "../suites/servers.fixture.ts";
+
+const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
+
+/** Returns a function that lists the methods of the unary calls since it was last called. */
+function recordCalls(t: TestContext): () => readonly string[] {
+  const { mock } = t.mock.method(GrpcConnection.prototype, "unary");
+  return () => {
+    const methods = mock.calls.map((call) => call.arguments[0].path.split("/").at(-1)!);
+    mock.resetCalls();
+    // On a slow machine, the client may look after its lease meanwhile.
+    return methods.filter((method) => method !== "LeaseKeepAlive" && method !== "LeaseTimeToLive");
+  };
+}
+
+test("free locks cost two requests, however many are taken in one turn of the event loop", async (t) => {
+  const q = (await startNode(t)).client();
+  const calls = recordCalls(t);
+  await q.lock("first", () => {}, { ttlMs: 2001, lockDelayMs: 1 });
+  assert.deepEqual(calls(), ["LeaseGrant", "Txn", "Txn"]);
+  await Promise.all(numbers(50).map((n) => q.lock(`order-${n}`, () => {}, { ttlMs: 3000, lockDelayMs: 1000 })));
+  assert.deepEqual(calls(), ["Txn", "Txn"]);
+});
+
+test("a lease lasts for the TTL and the lock-delay, each rounded up to seconds", async (t) => {
+  const q = (await startNode(t)).client();
+  const unary = t.mock.method(GrpcConnection.prototype, "unary");
+  await q.lock("jobs", () => {}, { ttlMs: 2001, lockDelayMs: 1 });
+  assert.equal(Reflect.get(Object(unary.mock.calls[0]!.arguments[1]), "ttl"), 4);
+});
+
+test("all waiting calls share one stream", async (t) => {
+  const q = (await startNode(t)).client();
+  const streams = t.mock.method(GrpcConnection.prototype, "stream");
+  await Promise.all(numbers(200).map((n) => q.lock(`order-${n % 20}`, () => {})));
+  assert.equal(streams.mock.callCount(), 1);
+});
+
+test("a lock uses its key again, so that the servers do not collect deleted keys in its range", async (t) => {
+  const q = (await startNode(t)).client();
+  const key = () => q.lock("jobs", async () => (await q.locks("jobs"))[0]?.holders[0]?.id);
+  assert.equal(await key(), await key());
+});
+
+test("a request that is refused does not fail the others in its transaction", async (t) => {
+  const q = (await startNode(t)).client();
+  const calls = ["", "x".repeat(1_800_000), ""].map((value, n) => q.lock(`order-${n}`, () => "held", { value }));
+  await assert.rejects(calls[1]!, { code: "refused" });
+  assert.deepEqual([await calls[0], await calls[2]], ["held", "held"]);
+});
+
+test("a call whose answer is lost joins again, and its first entry is removed although the lease lives on", async (t) => {
+  const { address, client } = await startNode(t);
+  const [proxy, other] = [await startProxy(t, address), client()];
+  await proxy.client.lock("kept", async ({ put }) => {
+    proxy.loseReplies("orders/lock-");
+    const tried = proxy.client.tryLock("orders", async () => (await other.locks("orders"))[0]?.waiting);
+    await until(async () => (await other.locks("orders")).length === 1);
+    proxy.disconnect();
+    assert.deepEqual(await tried, { isAcquired: true, value: 0 });
+    await put("still", "held");
+  });
+});
+
+test("a delayed release does not remove the entry of a later call", async (t) => {
+  const { address } = await startNode(t);
+  const proxy = await startProxy(t, address);
+  let delayed: Promise<() => Promise<unknown>> | undefined;
+  await proxy.client.lock("orders", () => void (delayed = proxy.delayRequest("orders/lock-")));
+  await proxy.client.lock("orders", async ({ put }) => {
+    await (
+      await delayed!
+    )();
+    await put("still", "held");
+  });
+});
+
+test("a holder notices a break that happens while its connection is down", async (t) => {
+  const { address, client } = await startNode(t);
+  const [proxy, other] = [await startProxy(t, address), client()];
+  const streams = t.mock.method(GrpcConnection.prototype, "stream");
+  const work = async ({ signal }: Lock): Promise<void> => {
+    await until(() => streams.mock.callCount() > 0);
+    proxy.cut();
+    await other.breakLock("orders");
+    proxy.repair("lost");
+    await once(signal, "abort");
+  };
+  await assert.rejects(proxy.client.lock("orders", work, { ttlMs: 600_000 }), { code: "lost" });
+});
