@@ -14,19 +14,21 @@ import type { Lock, LockOptions, Quorate } from "../index.ts";
 import { allReleased, endure, eventually, idle, pick, tolerate } from "./scenario.fixture.ts";
 
 const ttlMs = 60_000;
+const HOSTS = ["host1", "host2", "host3"];
 
 /** Calls give up, and their requests are delayed or lose their answers. No entry may stay behind, and no holder may lose its own. */
 export async function sharing(context: TestContext): Promise<void> {
-  const { cluster } = context;
-  // A member that is frozen for a moment executes the requests in its buffers long after their client has turned to another one.
-  const freeze = async (): Promise<void> => {
-    await idle(2500);
-    cluster.pause(pick(...cluster.nodes));
-    await pause(pick(400, 1500));
-    cluster.heal();
+  const { cluster, network } = context;
+  // What a host sends over a link that is cut arrives when the link is back, long after its client has turned to another member.
+  const delayRequests = async (): Promise<void> => {
+    for (let round = 0; round < 3; round++) {
+      await idle(400);
+      for (const host of HOSTS) network.cut(host, pick(...cluster.nodes));
+      await pause(1000);
+      network.heal();
+    }
   };
-  // The simulator may have crashed that member, which then cannot be frozen.
-  void freeze().catch((error: unknown) => assert.ok(hasCode(error, "refused")));
+  void delayRequests();
   await besideOwnLocks(context, async (q, host) => {
     const options = pick<LockOptions>({}, { signal: AbortSignal.timeout(pick(1, 4, 50)) }, { timeoutMs: pick(3, 500) });
     const name = pick("orders", `orders/${host}`, `orders/${host}`);
@@ -65,7 +67,7 @@ export async function breaking(context: TestContext): Promise<void> {
 async function besideOwnLocks(context: TestContext, turn: (q: Quorate, host: string) => Promise<void>): Promise<void> {
   const phase = { isCalm: false, finished: 0 };
   const main = async ({ name }: { readonly name: string }): Promise<void> => {
-    const q = context.cluster.connect({ timeoutMs: pick(600, 2000) });
+    const q = context.cluster.connect({ timeoutMs: pick(600, 1500) });
     const repeat = async (): Promise<void> => {
       while (!phase.isCalm) await turn(q, name).then(() => idle(30));
     };
@@ -77,7 +79,7 @@ async function besideOwnLocks(context: TestContext, turn: (q: Quorate, host: str
     };
     await q.lead(`own/${name}`, lead, { ttlMs });
   };
-  for (const name of ["host1", "host2", "host3"]) context.host(name, main, { reliable: true });
+  for (const name of HOSTS) context.host(name, main, { reliable: true });
   await endure(context);
   phase.isCalm = true;
   await eventually("every host has ended its calls", () => phase.finished === 3);
