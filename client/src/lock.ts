@@ -257,7 +257,8 @@ async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promis
       (place) => place?.release(),
       () => {},
     );
-    await atMost(LEAVE_MS, leaving);
+    // If the cluster is not answering, waiting for that would only delay the error.
+    if (wait.failure === undefined) await atMost(LEAVE_MS, leaving);
     throw error;
   }
 }

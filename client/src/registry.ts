@@ -33,7 +33,7 @@ export interface Registration {
 
 /** The current instances of a service. */
 export interface Discovery {
-  /** The registered addresses, sorted and without duplicates. During an outage, and for five seconds after it, no address leaves the list. */
+  /** The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. Right after an outage, a vanished address stays for five more seconds. */
   readonly addresses: readonly string[];
   /**
    * Stops updating the list.
@@ -58,8 +58,8 @@ interface Instance {
 
 const RETRY_MS = 500;
 /**
- * How long after an outage a vanished address stays in the list. Servers that wake up from a freeze expire all leases at once, and
- * healthy instances need a moment to register again.
+ * An address that vanishes within this time after an outage stays in the list for this much longer. Servers that wake up from a freeze
+ * expire all leases at once, and healthy instances need a moment to register again.
  */
 const RECOVERY_MS = 5000;
 
@@ -135,7 +135,8 @@ export async function discover(
   checkFunction("onChange", onChange);
   const prefix = prefixOf(name);
   let addresses: readonly string[] | undefined;
-  /** Updates the list again while it has addresses that are no longer registered. */
+  /** The addresses that are listed although they are no longer registered, and until when. */
+  let kept = new Map<string, number>();
   let timer: NodeJS.Timeout | undefined;
   const update = (): void => {
     const before = addresses;
@@ -143,10 +144,14 @@ export async function discover(
     // report.
     if (before === undefined) return;
     const registered = new Set(live.values());
-    const kept = monitor.calmMs < RECOVERY_MS ? before.filter((address) => !registered.has(address)) : [];
+    const nowMs = performance.now();
+    const newEndMs = monitor.calmMs < RECOVERY_MS ? nowMs + RECOVERY_MS : nowMs;
+    const vanished = before.filter((address) => !registered.has(address));
+    const ends = vanished.map((address) => [address, kept.get(address) ?? newEndMs] as const);
+    kept = new Map(ends.filter(([, endMs]) => endMs > nowMs));
     clearTimeout(timer);
-    if (kept.length > 0) timer = setTimeout(update, RETRY_MS).unref();
-    const now = listOf([...registered, ...kept]);
+    if (kept.size > 0) timer = setTimeout(update, RETRY_MS).unref();
+    const now = listOf([...registered, ...kept.keys()]);
     if (now.length === before.length && now.every((each, index) => each === before[index])) return;
     addresses = now;
     notify(client.logger, `the listener for "${prefix}"`, () => onChange(now));
