@@ -62,15 +62,18 @@ export interface TxnResult {
   readonly results: readonly Result[];
 }
 
+const scratch = new Writer();
+
 export const TXN: UnaryMethod<Txn, TxnResult> = {
   path: METHODS.txn.path,
   isRead: false,
   request: {
     create: (txn) => txn,
     toBytes(txn) {
-      const writer = new Writer();
-      writeTxn(writer, txn);
-      return writer.view();
+      scratch.length = 0;
+      writeTxn(scratch, txn);
+      // For small sizes, this copy comes from Node's pool, which is much cheaper than a new array.
+      return Buffer.from(scratch.view());
     },
   },
   response: { decode: (bytes) => readTxn(new ProtoReader(bytes, 0, bytes.length)) },
