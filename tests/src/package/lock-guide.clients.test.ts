@@ -41,10 +41,17 @@ function etcdctlWords(heading: string, page: string): readonly string[] {
 }
 
 /** Checks that another program waits for our lock `invoices`, and that we then wait for that program. */
-async function takeTurns(q: Quorate, start: () => Program, stop: (other: Program) => unknown): Promise<void> {
+async function takeTurns(
+  t: TestContext,
+  q: Quorate,
+  start: () => Program,
+  stop: (other: Program) => unknown,
+): Promise<void> {
   const other = await q.lock("invoices", async () => {
     const program = start();
-    await program.until("it waits", async () => (await q.locks("invoices"))[0]?.waiting === 1);
+    atEnd(t, () => program.killed());
+    // Java compiles its program first.
+    await program.until("it waits", async () => (await q.locks("invoices"))[0]?.waiting === 1, 120_000);
     assert.equal(program.stdout, "");
     return program;
   });
@@ -63,12 +70,13 @@ test("the guide's fencing token protects a table that already has rows", async (
   atEnd(t, () => postgres.stop());
   const [address] = await Promise.all([startQuorate(t), installed.install(), postgres.start()]);
   fs.symlinkSync(path.join(ROOT, "node_modules/pg"), path.join(installed.directory, "node_modules/pg"));
-  const db = new pg.Pool({ connectionString: postgres.url });
+  const url = Object.assign(new URL(postgres.url), { password: postgres.password });
+  const db = new pg.Pool({ connectionString: url.href });
   atEnd(t, () => db.end());
   await db.query("CREATE TABLE reports (id int, body text); INSERT INTO reports VALUES (7, 'old text')");
   await db.query(exampleOf("Protect your writes with a fencing token", GUIDE));
   installed.write("report.ts", filesOf(GUIDE).get("report.ts")!);
-  const command = `${WITH_TYPESCRIPT} QUORATE_ENDPOINTS=${address} DATABASE_URL='${postgres.url}' node report.ts`;
+  const command = `${WITH_TYPESCRIPT} QUORATE_ENDPOINTS=${address} DATABASE_URL='${url.href}' node report.ts`;
   await installed.succeeds(command);
   assert.deepEqual((await db.query("SELECT body FROM reports")).rows, [{ body: "new text" }]);
   await db.query("UPDATE reports SET token = token + 1000");
@@ -85,6 +93,7 @@ for (const [server, start] of [
     // Without its script, `etcdctl` holds the lock until it is interrupted.
     const words = etcdctlWords("Share a lock with etcdctl or Curator", GUIDE).slice(0, -1);
     await takeTurns(
+      t,
       q,
       () => new Etcdctl(address).talk(...words),
       (other) => other.signal("SIGINT"),
@@ -121,6 +130,7 @@ for (const apache of ["3.8", undefined] as const) {
     const [, lockPath = ""] = /"(.*)"/.exec(exampleOf("Take part with Curator", REFERENCE))!;
     const java = ["-cp", "/usr/share/java/*", path.join(ROOT, "tests/java/CuratorMutex.java")];
     await takeTurns(
+      t,
       q,
       () => new Program("java", [...java, server.servers, lockPath]),
       (other) => other.closeInput(),
