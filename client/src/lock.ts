@@ -5,7 +5,7 @@
 
 import { hostname } from "node:os";
 
-import { atMost, CALL_OPTIONS, type CallOptions, detached, LEAVE_MS, type Limit, QuorateError } from "@quorate/calls";
+import { atMost, CALL_OPTIONS, type CallOptions, LEAVE_MS, type Limit, QuorateError } from "@quorate/calls";
 import { checkFlag, checkText, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
@@ -13,7 +13,7 @@ import type { Joins } from "./joins.ts";
 import { type Keys } from "./keys.ts";
 import type { Place } from "./queue.ts";
 import type { LockRequest, Service } from "./service.ts";
-import { orAborted } from "./signals.ts";
+import { LazyAbort, orAborted } from "./signals.ts";
 import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -180,18 +180,17 @@ export class Holder {
   async run<T>(work: Work<T>): Promise<T> {
     const { name, lockDelayMs } = this.request;
     const { wait, stop } = this.locking;
-    const controller = new AbortController();
+    const ending = new LazyAbort();
     const running = keepProcessRunning();
-    const abort = (reason: unknown): void => {
+    const abort = (reason: () => unknown): void => {
       clearInterval(running);
-      // The application listens to this signal.
-      detached(() => controller.abort(reason));
+      ending.abort(reason);
     };
-    const onStop = (): void => abort(stop.reason);
+    const onStop = (): void => abort(() => stop.reason);
     let delay: NodeJS.Timeout | undefined;
     stop.addEventListener("abort", onStop);
     this.place.onChange = () => {
-      abort(lostMeanwhile(name));
+      abort(() => lostMeanwhile(name));
       // The entry keeps the next holder waiting until the work has ended, but no longer than the lock-delay.
       if (lockDelayMs > 0) delay = setTimeout(() => void this.release(), lockDelayMs).unref();
     };
@@ -200,7 +199,7 @@ export class Holder {
       // Check again, because the process may have been paused since the server granted the lock.
       if (!this.isHeld) throw lostLock(name);
       wait.endTimeout();
-      const result = await work(this.lockWith(controller.signal));
+      const result = await work(this.lockWith(ending));
       // The release also reveals a lock that was broken too recently for the backend's watch to notice.
       if (!this.isHeld || !(await this.release())) throw lostMeanwhile(name);
       return result;
@@ -219,7 +218,7 @@ export class Holder {
     return (this.released ??= this.place.release());
   }
 
-  private lockWith(signal: AbortSignal): Lock {
+  private lockWith(ending: LazyAbort): Lock {
     const { place, locking } = this;
     const { name } = this.request;
     // After `close`, the service rejects the write as `closed`, which says more than `lost`.
@@ -228,7 +227,9 @@ export class Holder {
     return {
       name,
       token: place.token,
-      signal,
+      get signal() {
+        return ending.signal;
+      },
       put: (key, value, options) => writes.put(key, value, options),
       delete: (keys, options) => writes.delete(keys, options),
       txn: (change, options) => writes.transact(change, options),

@@ -51,3 +51,27 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
     void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
   });
 }
+
+/**
+ * Works like an `AbortController`, but creates its signal and its reason only if somebody asks for the signal. Most work under a lock
+ * never does, and an error with its stack trace is the most expensive part of a free lock.
+ */
+export class LazyAbort {
+  private controller: AbortController | undefined;
+  private reason: (() => unknown) | undefined;
+
+  get signal(): AbortSignal {
+    if (this.controller === undefined) {
+      this.controller = new AbortController();
+      if (this.reason !== undefined) this.controller.abort(this.reason());
+    }
+    return this.controller.signal;
+  }
+
+  abort(reason: () => unknown): void {
+    const { controller } = this;
+    this.reason ??= reason;
+    // The application listens to this signal.
+    if (controller !== undefined) detached(() => controller.abort(reason()));
+  }
+}

@@ -156,13 +156,13 @@ export class Endpoints {
     let [isUnknown, attempts] = [false, 0];
     const attempt = async ({ endpoint, connection, metadata }: Route, leftMs: number): Promise<Response> => {
       options.onSend?.();
-      const { response, ...status } = await connection.unary(method, message, {
+      const status = await connection.unary(method, message, {
         timeoutMs: attemptMs(timeoutMs, leftMs, mayRepeat, ++attempts),
         isOfAnySize: method.path === METHODS.range.path,
         metadata,
         isBackground,
       });
-      if (response !== undefined) return response;
+      if (status.response !== undefined) return status.response;
       const reason = `${endpoint}: ${status.message}`;
       if (!this.isPassing(status)) throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
       const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";

@@ -56,15 +56,17 @@ export class QueueWatches {
     if (!this.isRunning) void detached(() => this.run());
   }
 
+  /** The queue stays watched until the next {@link tidy}, because a client that has waited for a lock often asks for it again at once. */
   remove(prefix: Binary, place: Place): void {
-    const queue = this.queues.get(prefix);
-    if (queue?.places.delete(place) !== true || queue.places.size > 0) return;
-    this.queues.delete(prefix);
-    this.cancel(queue);
+    this.queues.get(prefix)?.places.delete(place);
   }
 
-  /** Ends the stream if it has no watches, or if the client has given up on its node, which may never send another event. */
+  /**
+   * Ends the watches that no place needs. It also ends the stream if that has no watches left, or if the client has given up on its
+   * node, which may never send another event.
+   */
   tidy(): void {
+    for (const queue of this.queues.values()) if (queue.places.size === 0) this.drop(queue);
     const stream = this.watching?.stream;
     if (this.queues.size === 0 || stream?.isCurrent() === false) stream?.cancel();
   }
@@ -81,7 +83,7 @@ export class QueueWatches {
         const stream = await this.endpoints.stream(METHODS.watch, { isBackground: true });
         await this.follow({ stream, requested: [], byWatchId: new Map() }, () => backoff.reset());
       } catch (error) {
-        for (const queue of this.queues.values()) queue.fail(error);
+        for (const queue of this.queues.values()) this.fail(queue, error);
       }
       await backoff.wait({ isBackground: true });
     }
@@ -103,7 +105,7 @@ export class QueueWatches {
       }
       if (created) {
         byWatchId.set((queue.watchId = watchId), queue);
-        if (queue.places.size === 0) this.cancel(queue);
+        if (queue.places.size === 0) this.drop(queue);
         else void this.load(queue, watching);
         onWatching();
       } else queue.apply(events);
@@ -124,7 +126,10 @@ export class QueueWatches {
     this.watching?.stream.send({ requestUnion: { type: "createRequest", value } });
   }
 
-  private cancel({ watchId }: QueueCopy): void {
+  /** Stops watching a queue. If the server has yet to confirm the watch, {@link follow} calls this again when it does. */
+  private drop(queue: QueueCopy): void {
+    const { prefix, watchId } = queue;
+    if (this.queues.get(prefix) === queue) this.queues.delete(prefix);
     if (watchId === undefined || this.watching?.byWatchId.delete(watchId) !== true) return;
     this.watching.stream.send({ requestUnion: { type: "cancelRequest", value: { watchId } } });
   }
@@ -137,9 +142,21 @@ export class QueueWatches {
         return { revision: header?.revision ?? 0, kvs };
       });
     } catch (error) {
-      queue.fail(error);
+      this.fail(queue, error);
       if (hasCode(error, "unavailable")) stream.cancel();
     }
+  }
+
+  /**
+   * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost. After a refusal
+   * the places are lost, because we could no longer notice that their entries were deleted. A later place begins a new watch.
+   */
+  private fail(queue: QueueCopy, error: unknown): void {
+    if (!(error instanceof QuorateError)) throw error;
+    if (error.code !== "refused") return;
+    this.drop(queue);
+    for (const place of queue.places) place.lose();
+    queue.places.clear();
   }
 }
 
@@ -150,6 +167,7 @@ interface Entry extends Mode {
 
 /** The entries of one queue at some revision, and this client's places in it. */
 class QueueCopy {
+  readonly prefix: Binary;
   readonly range: KeyRange;
   readonly places = new Set<Place>();
   /** The id of the queue's watch on the current stream, once the server has confirmed it. */
@@ -162,6 +180,7 @@ class QueueCopy {
   private early: (readonly EventMessage[])[] | undefined;
 
   constructor(prefix: Binary) {
+    this.prefix = prefix;
     this.range = { key: bytesOf(prefix), rangeEnd: bytesOf(prefixEnd(prefix)) };
   }
 
@@ -198,15 +217,6 @@ class QueueCopy {
       this.revision = kv.modRevision;
     }
     this.tellPlaces();
-  }
-
-  /**
-   * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost. After a refusal
-   * the places are lost, because we could no longer notice that their entries were deleted.
-   */
-  fail(error: unknown): void {
-    if (!(error instanceof QuorateError)) throw error;
-    if (error.code === "refused") for (const place of this.places) place.lose();
   }
 
   private tellPlaces(): void {

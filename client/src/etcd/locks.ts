@@ -131,6 +131,7 @@ export class EtcdLocks {
       this.watches.tidy();
       await Promise.all(Array.from(this.leases.all, (lease) => this.sweep(lease)));
     }
+    this.watches.tidy();
     this.isTidying = false;
   }
 

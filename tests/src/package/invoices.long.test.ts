@@ -33,7 +33,7 @@ const q = connect(address);
 async function issue(lock) {
   const number = Number((await q.get("last-invoice")) ?? 0) + 1;
   await lock.put("last-invoice", String(number));
-  appendFileSync(file, number + " " + lock.token + "\\n");
+  appendFileSync(file, number + " " + lock.token + " " + Date.now() + "\\n");
 }
 function tolerate(error) {
   if (error.code !== "lost" && error.code !== "unavailable") throw error;
@@ -92,7 +92,7 @@ async function issueInvoices(cluster: Cluster, address: string): Promise<string>
   } finally {
     for (const instance of instances) instance.kill();
   }
-  const invoices = issued().map((line) => line.split(" ").map(Number) as [number: number, token: number]);
+  const invoices = issued().map((line) => line.split(" ").map(Number) as [number: number, token: number, atMs: number]);
   invoices.sort(([, a], [, b]) => a - b);
   for (const [index, [number, token]] of invoices.slice(1).entries()) {
     const [lastNumber, lastToken] = invoices[index]!;
@@ -103,14 +103,15 @@ async function issueInvoices(cluster: Cluster, address: string): Promise<string>
   }
   await using q = connect(address);
   await until("no entry is left", async () => (await q.locks("invoices")).length === 0);
-  return `${invoices.length} invoices up to number ${invoices.at(-1)![0]}, through ${count} faults`;
+  const pauseMs = invoices.reduce((most, [, , atMs], index) => Math.max(most, atMs - (invoices[index - 1]?.[2] ?? atMs)), 0);
+  return `${invoices.length} invoices up to number ${invoices.at(-1)![0]}, through ${count} faults; the longest pause was ${pauseMs} ms`;
 }
 
 for (const [service, port] of [
   ["etcd", 2],
   ["zookeeper", 3],
 ] as const) {
-  test(`${service}: fifty callers issue no invoice number twice while servers and instances are killed and frozen`, (t) =>
+  test(`Quorate's ${service} service: fifty callers issue no invoice number twice while servers and instances are killed and frozen`, (t) =>
     withCluster({ services: service }, async (cluster) => {
       const nodes = NAMES.map((name) => `${cluster.host}:${cluster.base(name) + port}`);
       t.diagnostic(await issueInvoices(cluster, `${service}://${nodes.join(",")}`));

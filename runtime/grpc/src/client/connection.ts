@@ -167,10 +167,11 @@ export class GrpcConnection {
   unary<Request, Response>(
     { path, request, response }: GrpcUnaryMethod<Request, Response>,
     message: Request,
-    { timeoutMs, isOfAnySize = false, metadata, ...options }: UnaryOptions,
+    { timeoutMs, isOfAnySize = false, metadata, isBackground = false }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {
-    const timeout = isOfAnySize ? {} : { "grpc-timeout": `${Math.ceil(timeoutMs)}m` };
-    const stream = this.begin(path, { ...options, metadata: { ...metadata, ...timeout } });
+    const headers = headersOf(path, metadata);
+    if (!isOfAnySize) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
+    const stream = this.begin(headers, isBackground);
     if (stream === undefined) return Promise.resolve(UNSENT);
     let answer: Response | undefined;
     const reader = new MessageReader((bytes) => (answer = response.decode(bytes)));
@@ -191,16 +192,16 @@ export class GrpcConnection {
       if (status.code !== Status.ok) return status;
       return answer === undefined
         ? { code: Status.internal, message: "no response", isUnknown: true }
-        : { ...status, response: answer };
+        : { code: status.code, message: status.message, isUnknown: false, response: answer };
     });
   }
 
   /** Starts a call with any number of messages in both directions. */
   stream<Request, Response>(
     { path, request, response }: GrpcMethod<Request, Response>,
-    options: CallOptions = {},
+    { metadata, isBackground = false }: CallOptions = {},
   ): GrpcStream<Request, Response> {
-    const stream = this.begin(path, options);
+    const stream = this.begin(headersOf(path, metadata), isBackground);
     if (stream === undefined) {
       const ended = Promise.resolve(UNSENT);
       return { send: () => {}, cancel: () => {}, responses: messagesOf(undefined, response), ended };
@@ -229,29 +230,17 @@ export class GrpcConnection {
   }
 
   /** Opens the HTTP/2 stream for a call. Returns undefined if the connection accepts no more calls. */
-  private begin(path: string, { metadata, isBackground = false }: CallOptions): TransportStream | undefined {
+  private begin(headers: Readonly<Record<string, string>>, isBackground: boolean): TransportStream | undefined {
     if (!this.isOpen) return undefined;
-    const stream = this.session.request({
-      ":method": "POST",
-      ":path": path,
-      "content-type": "application/grpc",
-      te: "trailers",
-      ...metadata,
-    });
+    const stream = this.session.request(headers);
     this.calls++;
+    if (!isBackground && this.awaited++ === 0) this.session.ref();
     if ((stream.id ?? 0) >= LAST_STREAM_ID) this.retire();
-    stream.once("close", () => {
+    stream.on("close", () => {
+      if (!isBackground && --this.awaited === 0) this.session.unref();
       if (--this.calls === 0 && this.isRetired) this.close();
     });
-    if (!isBackground) this.await(stream);
     return stream;
-  }
-
-  private await(stream: TransportStream): void {
-    if (this.awaited++ === 0) this.session.ref();
-    stream.once("close", () => {
-      if (--this.awaited === 0) this.session.unref();
-    });
   }
 
   /**
@@ -270,6 +259,10 @@ export class GrpcConnection {
       this.session.ping((error) => (this.isSilent = Boolean(error)));
     }, PING_MS).unref();
   }
+}
+
+function headersOf(path: string, metadata: CallOptions["metadata"]): Record<string, string> {
+  return { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers", ...metadata };
 }
 
 /** Cancels a call at once, even if its RST_STREAM frame cannot be sent. */
