@@ -103,7 +103,10 @@ async function issueInvoices(cluster: Cluster, address: string): Promise<string>
   }
   await using q = connect(address);
   await until("no entry is left", async () => (await q.locks("invoices")).length === 0);
-  const pauseMs = invoices.reduce((most, [, , atMs], index) => Math.max(most, atMs - (invoices[index - 1]?.[2] ?? atMs)), 0);
+  const pauseMs = invoices.reduce(
+    (most, [, , atMs], index) => Math.max(most, atMs - (invoices[index - 1]?.[2] ?? atMs)),
+    0,
+  );
   return `${invoices.length} invoices up to number ${invoices.at(-1)![0]}, through ${count} faults; the longest pause was ${pauseMs} ms`;
 }
 

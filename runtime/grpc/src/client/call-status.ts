@@ -1,7 +1,6 @@
 /** The final status of a gRPC call, as the client sees it. */
 
-import http2, { type IncomingHttpHeaders } from "node:http2";
-
+import { Http2Code } from "../http2/protocol.ts";
 import { Status } from "../server/status.ts";
 import type { TransportStream } from "./transport.ts";
 
@@ -32,17 +31,11 @@ const AMBIGUOUS: ReadonlySet<number> = new Set([
 export function statusOf(stream: TransportStream): Promise<CallStatus> {
   return new Promise((resolve) => {
     let status: CallStatus | undefined;
-    const onHeaders = (headers: IncomingHttpHeaders): void => {
-      const given = headers["grpc-status"];
+    stream.on("trailers", ({ "grpc-status": given, "grpc-message": message = "" }) => {
       if (given === undefined) return;
       const code = Number(given);
-      const message = decoded(String(headers["grpc-message"] ?? ""));
-      status = { code, message, isUnknown: AMBIGUOUS.has(code) };
-    };
-    // If a call fails before any response message, gRPC sends the status in the headers instead of the trailers.
-    stream.on("response", onHeaders);
-    stream.on("trailers", onHeaders);
-    stream.on("error", () => {});
+      status = { code, message: decoded(message), isUnknown: AMBIGUOUS.has(code) };
+    });
     stream.on("close", () => resolve(status ?? broken(stream.rstCode)));
   });
 }
@@ -50,7 +43,7 @@ export function statusOf(stream: TransportStream): Promise<CallStatus> {
 /** The status of a call whose stream closed before the server sent a `grpc-status`. */
 function broken(resetCode: number | undefined): CallStatus {
   // REFUSED_STREAM means that the server has not processed the call.
-  return { ...UNSENT, isUnknown: resetCode !== http2.constants.NGHTTP2_REFUSED_STREAM };
+  return { ...UNSENT, isUnknown: resetCode !== Http2Code.refusedStream };
 }
 
 function decoded(message: string): string {

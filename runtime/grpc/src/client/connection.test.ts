@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
-import http2 from "node:http2";
 import net, { type AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -166,11 +165,8 @@ test("a call of any size outlasts its timeout while its response arrives, and en
 });
 
 test("a connection takes no more calls once its stream ids are used up, and finishes the last one", async (t) => {
-  const connect = t.mock.method(http2, "connect");
   const { connection } = await serve(t);
-  // The cast is safe because sessions have this method, which Node's types leave out.
-  const session = connect.mock.calls[0]!.result as unknown as { setNextStreamID(id: number): void };
-  session.setNextStreamID(2 ** 31 - 7);
+  Reflect.set(Reflect.get(connection, "session"), "nextId", 2 ** 31 - 5);
   let calls = 0;
   for (; connection.isOpen; calls++) {
     assert.equal((await connection.unary(method("Echo"), ONE, { timeoutMs: 5000 })).code, Status.ok);

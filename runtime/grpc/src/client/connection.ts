@@ -1,20 +1,21 @@
 /**
- * A gRPC client, which makes its calls over one HTTP/2 connection. Unlike our server, it uses `node:http2`. That is
- * fast enough for the few calls that a tool or an application makes.
+ * A gRPC client, which makes its calls over one HTTP/2 connection.
  *
  * The status of a call says whether the server may have executed it, because a client may only retry a write that was
  * certainly not executed.
  */
 
-import http2 from "node:http2";
+import net, { type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 
 import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 
-import { ProtobufError } from "../protobuf/error.ts";
+import { ConnectionError, Http2Code } from "../http2/protocol.ts";
 import type { MessageCodec } from "../protobuf/fields.ts";
 import { Status } from "../server/status.ts";
 import { type CallStatus, LATE, statusOf, UNSENT } from "./call-status.ts";
 import { framed, MessageReader } from "./framing.ts";
+import { Http2Session } from "./session.ts";
 import type { Dial, TransportSession, TransportStream } from "./transport.ts";
 
 /** A method of a service with the codecs of its messages. */
@@ -44,7 +45,7 @@ export interface OpenOptions {
   readonly tls?: GrpcTls | undefined;
   /** Timeout for the whole handshake. */
   readonly timeoutMs: number;
-  /** Opens the session in place of `node:http2`. The simulator uses this to put a client on its own network. */
+  /** Opens the session in place of TCP and HTTP/2. The simulator uses this to put a client on its own network. */
   readonly dial?: Dial | undefined;
   /** Closes the connection when it aborts, even if the connection is still being opened or has been retired. */
   readonly signal?: AbortSignal | undefined;
@@ -76,22 +77,9 @@ export interface GrpcStream<Request, Response> {
 
 /** Interval between keepalive PINGs while streams are open. Servers allow at most one PING in 5 s. */
 const PING_MS = 6000;
-/** HTTP/2 flow-control windows for the data that the server sends, in bytes. */
-const STREAM_WINDOW = 1 << 20;
-const CONNECTION_WINDOW = 8 << 20;
-/**
- * A connection takes no more calls once a stream has this id. HTTP/2 never reuses an id, and has none above 2^31 - 1,
- * which a client with a thousand calls a second reaches in twelve days.
- */
-const LAST_STREAM_ID = 2 ** 31 - 3;
 
 export class GrpcConnection {
   private readonly session: TransportSession;
-  /**
-   * Aborting this controller destroys the socket at once. Closing only the HTTP/2 session would wait for the handshake
-   * and for unsent bytes.
-   */
-  private readonly dropping: AbortController;
   /** Number of running calls. */
   private calls = 0;
   /** Number of running calls that keep the Node.js process from exiting, that is, all except background calls. */
@@ -102,9 +90,8 @@ export class GrpcConnection {
   private isSilent = false;
   private isRetired = false;
 
-  private constructor(session: TransportSession, dropping: AbortController) {
+  private constructor(session: TransportSession) {
     this.session = session;
-    this.dropping = dropping;
     session.unref();
   }
 
@@ -114,44 +101,32 @@ export class GrpcConnection {
    *   uses another protocol.
    */
   static open(endpoint: string, { tls, timeoutMs, dial, signal }: OpenOptions): Promise<GrpcConnection> {
-    const dropping = new AbortController();
-    if (dial !== undefined) {
-      return dial(endpoint, timeoutMs).then((session) => new GrpcConnection(session, dropping));
-    }
+    if (dial !== undefined) return dial(endpoint, timeoutMs).then((session) => new GrpcConnection(session));
     if (signal?.aborted === true) return Promise.reject(coded("ECONNRESET"));
-    const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
-    const socketOptions = { ...tls, ...attempt.options, checkServerIdentity, signal: dropping.signal };
-    const session = http2.connect(`${tls === undefined ? "http" : "https"}://${endpoint}`, {
-      ...socketOptions,
-      settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
-    });
+    const address = parseAddress(endpoint, tls === undefined ? 80 : 443) ?? { host: endpoint, port: 0 };
+    const attempt = resolver.attempt(address);
     return new Promise<GrpcConnection>((resolve, reject) => {
-      const fail = (error: NodeJS.ErrnoException): void => {
-        const isOther = error.code === "ERR_HTTP2_ERROR";
+      const socket = connect({ ...address, ...attempt.options }, tls);
+      const fail = (error: Error): void => {
         const reason = "it does not use HTTP/2: is this the right port?";
-        reject(isOther ? coded("EPROTONOSUPPORT", reason, error) : error);
+        reject(error instanceof ConnectionError ? coded("EPROTONOSUPPORT", reason, error) : error);
         session.destroy();
-        dropping.abort();
       };
       const endLimit = attempt.limit(timeoutMs, (slowLookup) => {
         fail(slowLookup ?? coded("ABORT_ERR", `no answer within ${timeoutMs} ms`));
       });
+      // A server sends its settings only after it has accepted the client's certificate.
+      const session = new Http2Session(socket, tls === undefined ? "http" : "https", endpoint, () => {
+        endLimit();
+        resolve(new GrpcConnection(session));
+      });
       const drop = (): void => fail(coded("ECONNRESET"));
       signal?.addEventListener("abort", drop);
-      session.once("close", () => signal?.removeEventListener("abort", drop));
-      session.on("error", fail);
-      // A rejected client certificate can be reported here, or only after the handshake.
-      session.on("connect", (_, socket) => {
-        // The `connect` event can still arrive after the attempt has failed.
-        if (session.destroyed) return;
-        socket.on("error", fail);
-        session.setLocalWindowSize(CONNECTION_WINDOW);
+      socket.on("error", fail).on("close", () => {
+        signal?.removeEventListener("abort", drop);
+        endLimit();
+        drop();
       });
-      session.on("close", drop);
-      // A server sends its settings only after it has accepted the client's certificate.
-      session.once("remoteSettings", () => resolve(new GrpcConnection(session, dropping)));
-      session.once("close", endLimit);
-      session.once("remoteSettings", endLimit);
     }).catch((error: unknown) => {
       attempt.fail();
       throw error;
@@ -184,7 +159,7 @@ export class GrpcConnection {
     const timer = setInterval(() => {
       isLate = !isArriving;
       isArriving = false;
-      if (isLate) cancel(stream);
+      if (isLate) stream.close(Http2Code.cancel);
     }, timeoutMs);
     return statusOf(stream).then((status) => {
       clearInterval(timer);
@@ -209,7 +184,7 @@ export class GrpcConnection {
     this.watch(stream);
     return {
       send: (message) => void stream.write(framed(request.toBytes(message))),
-      cancel: () => stream.close(http2.constants.NGHTTP2_CANCEL),
+      cancel: () => stream.close(Http2Code.cancel),
       responses: messagesOf(stream, response),
       ended: statusOf(stream),
     };
@@ -217,7 +192,6 @@ export class GrpcConnection {
 
   /** Takes no more calls, and closes the connection after the last one. */
   retire(): void {
-    // We do not call `session.close()` here, because a closing `node:http2` session sends no more PINGs.
     this.isRetired = true;
     if (this.calls === 0) this.close();
   }
@@ -226,7 +200,6 @@ export class GrpcConnection {
   close(): void {
     clearInterval(this.pinging);
     this.session.destroy();
-    this.dropping.abort();
   }
 
   /** Opens the HTTP/2 stream for a call. Returns undefined if the connection accepts no more calls. */
@@ -235,7 +208,6 @@ export class GrpcConnection {
     const stream = this.session.request(headers);
     this.calls++;
     if (!isBackground && this.awaited++ === 0) this.session.ref();
-    if ((stream.id ?? 0) >= LAST_STREAM_ID) this.retire();
     stream.on("close", () => {
       if (!isBackground && --this.awaited === 0) this.session.unref();
       if (--this.calls === 0 && this.isRetired) this.close();
@@ -261,14 +233,15 @@ export class GrpcConnection {
   }
 }
 
-function headersOf(path: string, metadata: CallOptions["metadata"]): Record<string, string> {
-  return { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers", ...metadata };
+function connect(target: net.TcpNetConnectOpts & { readonly host: string }, tls: GrpcTls | undefined): Socket {
+  if (tls === undefined) return net.connect(target);
+  // Proxies choose their certificate by the server's name (SNI), which must not be an IP address.
+  const name = net.isIP(target.host) === 0 ? { servername: target.host } : {};
+  return connectTls({ ...tls, ...target, ...name, ALPNProtocols: ["h2"], checkServerIdentity });
 }
 
-/** Cancels a call at once, even if its RST_STREAM frame cannot be sent. */
-function cancel(stream: TransportStream): void {
-  stream.close(http2.constants.NGHTTP2_CANCEL);
-  stream.destroy();
+function headersOf(path: string, metadata: CallOptions["metadata"]): Record<string, string> {
+  return { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers", ...metadata };
 }
 
 async function* messagesOf<Response>(
@@ -278,14 +251,10 @@ async function* messagesOf<Response>(
   if (stream === undefined) return;
   const messages: Response[] = [];
   const reader = new MessageReader((bytes) => messages.push(codec.decode(bytes)));
-  try {
-    for await (const chunk of stream) {
-      reader.read(chunk as Buffer);
-      yield* messages.splice(0);
-    }
-  } catch (error) {
-    // A lost connection is not thrown here, because the call's status reports it.
-    if (error instanceof ProtobufError) throw error;
+  // A lost connection only ends this loop, because the call's status reports it.
+  for await (const chunk of stream) {
+    reader.read(chunk);
+    yield* messages.splice(0);
   }
 }
 

@@ -1,10 +1,8 @@
 /**
- * The part of `node:http2` that the gRPC client uses to move bytes. In production these types are Node's own session
- * and stream. The simulator implements them on its network, so that everything above them runs there unchanged:
- * timeouts, keepalive PINGs, and the decision whether a failed call may have been executed.
+ * What the gRPC client needs in order to move bytes. In production, session.ts provides it with HTTP/2. The simulator provides it on its
+ * own network, so that everything above runs there unchanged: timeouts, keepalive PINGs, and the decision whether a failed call may have
+ * been executed.
  */
-
-import type { IncomingHttpHeaders } from "node:http2";
 
 /**
  * Opens a session to `host:port`, and resolves once the server has accepted it.
@@ -12,28 +10,29 @@ import type { IncomingHttpHeaders } from "node:http2";
  */
 export type Dial = (endpoint: string, timeoutMs: number) => Promise<TransportSession>;
 
-/** A connection to one server. See `ClientHttp2Session` in Node's documentation. */
+/** A connection to one server. */
 export interface TransportSession {
+  /** Whether the session takes no more calls. Those that are running go on. */
   readonly closed: boolean;
   readonly destroyed: boolean;
   request(headers: Readonly<Record<string, string>>): TransportStream;
-  ping(onAnswer: (error: Error | null) => void): unknown;
+  ping(onAnswer: (error: Error | null) => void): void;
   ref(): void;
   unref(): void;
   destroy(): void;
 }
 
-/** One call on a session. Iterating over it yields the chunks of the response. See `ClientHttp2Stream`. */
-export interface TransportStream extends AsyncIterable<unknown> {
-  readonly id?: number | undefined;
+/** One call on a session. Iterating over it yields the chunks of the response. */
+export interface TransportStream extends AsyncIterable<Buffer> {
   /** The HTTP/2 error code with which the stream was reset, if any. */
   readonly rstCode: number | undefined;
   on(event: "data", listener: (chunk: Buffer) => void): unknown;
-  on(event: "response" | "trailers", listener: (headers: IncomingHttpHeaders) => void): unknown;
-  on(event: "close" | "error", listener: () => void): unknown;
+  /** The header block that ends the response. If a call fails before any message, it is the only one. */
+  on(event: "trailers", listener: (fields: Readonly<Record<string, string | undefined>>) => void): unknown;
+  on(event: "close", listener: () => void): unknown;
   once(event: "close", listener: () => void): unknown;
   write(chunk: Buffer): unknown;
   end(chunk: Buffer): unknown;
+  /** Ends the call at once, even if the server cannot be told. */
   close(resetCode: number): void;
-  destroy(): unknown;
 }

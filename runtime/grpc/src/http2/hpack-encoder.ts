@@ -1,5 +1,5 @@
 /**
- * The HPACK encoder for response headers. It never uses the dynamic table (RFC 7541 §6.2.2), so a header block can be
+ * The HPACK encoder. It never uses the dynamic table (RFC 7541 §6.2.2), so a header block can be
  * encoded once and sent on every connection. For the same reason, the peer's HEADER_TABLE_SIZE does not affect it.
  */
 

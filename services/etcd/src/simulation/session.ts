@@ -1,5 +1,5 @@
 /**
- * The client's end of a simulated connection. It takes the place of `node:http2` below the production gRPC client, and
+ * The client's end of a simulated connection. It takes the place of TCP and HTTP/2 below the production gRPC client, and
  * `SimulatedPort` is its counterpart on the member.
  *
  * This code runs on a simulated host, where `setTimeout` counts virtual time.
@@ -135,7 +135,7 @@ class SimulatedStream extends EventEmitter implements TransportStream {
     this.hasEnded = true;
     this.onEnded();
     this.wake?.();
-    // Node never emits `close` from within the call that closes a stream, and the client may rely on that.
+    // A real stream never emits `close` from within the call that closes a stream, and the client may rely on that.
     void Promise.resolve().then(() => this.emit("close"));
   }
 
