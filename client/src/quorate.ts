@@ -239,8 +239,8 @@ export class Quorate {
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. A deletion by prefix
    * leaves all locks alone.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
-   *   may have been deleted, or may still be deleted later. The client
-   *   does not repeat the write. `refused` if a node rejects it.
+   *   may have been deleted, or may still be deleted later. The client does not repeat the write. `refused` if a node
+   *   rejects it.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */

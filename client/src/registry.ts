@@ -33,7 +33,10 @@ export interface Registration {
 
 /** The current instances of a service. */
 export interface Discovery {
-  /** The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. Right after an outage, a vanished address stays for five more seconds. */
+  /**
+   * The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. Right after an
+   * outage, a vanished address stays for five more seconds.
+   */
   readonly addresses: readonly string[];
   /**
    * Stops updating the list.

@@ -107,10 +107,10 @@ try {
   const ours = await quorate("quorate", ROOT);
   const checkouts = OTHER_CHECKOUT === undefined ? [ours] : [ours, await quorate("beside", OTHER_CHECKOUT)];
   const all = [...checkouts, await redlock()];
-  // A server reaches its full speed only after several thousand requests of each kind.
+  // Node optimises a function only after thousands of calls, so our servers and our client need about half a minute to reach their speed.
   for (const system of all) {
     for (const call of ["put", "lock"] as const) {
-      for (const callers of [64, 4]) await system.run({ call, callers, ms: 2 * ms });
+      for (const callers of [64, 8, 2]) await system.run({ call, callers, ms: 3 * ms });
     }
   }
   const rows = [
@@ -118,6 +118,7 @@ try {
     ...(await compare("one caller", all, { call: "lock", callers: 1, name: "invoices" })),
   ];
   if (!IS_QUICK) {
+    for (const system of checkouts) await system.run({ call: "lock", callers: 8, name: "hot", ms: 3 * ms });
     rows.push(...(await compare("8 callers of one name", checkouts, { call: "lock", callers: 8, name: "hot" })));
     rows.push(...(await compare("puts, 64 callers", checkouts, { call: "put", callers: 64 })));
     rows.push(...(await compare("puts, one caller", checkouts, { call: "put", callers: 1 })));

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 
+import { Status } from "@quorate/grpc";
 import { GrpcConnection } from "@quorate/grpc/client";
 import { until } from "@quorate/testkit/wait";
 
@@ -44,6 +45,43 @@ test("all waiting calls share one stream", async (t) => {
   const streams = t.mock.method(GrpcConnection.prototype, "stream");
   await Promise.all(numbers(200).map((n) => q.lock(`order-${n % 20}`, () => {})));
   assert.equal(streams.mock.callCount(), 1);
+});
+
+test("a client that waits for the same lock again does not read its queue again", async (t) => {
+  const q = (await startNode(t)).client();
+  const calls = recordCalls(t);
+  for (let round = 0; round < 20; round++) await Promise.all(numbers(2).map(() => q.lock("jobs", () => {})));
+  // On a slow machine, the client may end the unused watch between two rounds.
+  assert.ok(calls().filter((method) => method === "Range").length < 10);
+});
+
+test("a waiter whose read of the queue is refused loses its place, and the next one begins a new watch", async (t) => {
+  const q = (await startNode(t)).client();
+  const { unary } = GrpcConnection.prototype;
+  let isRefused = true;
+  t.mock.method(GrpcConnection.prototype, "unary", function (this: GrpcConnection, ...call: Parameters<typeof unary>) {
+    const refusal = { code: Status.permissionDenied, message: "permission denied", isUnknown: false };
+    return isRefused && call[0].path.endsWith("/Range") ? Promise.resolve(refusal) : unary.apply(this, call);
+  });
+  let next: Promise<string> | undefined;
+  const holding = q.lock("jobs", async ({ signal }) => {
+    await assert.rejects(
+      q.lock("jobs", () => {}),
+      { code: "lost" },
+    );
+    await until(() => signal.aborted);
+    isRefused = false;
+    next = q.lock("jobs", () => "held");
+    await until(async () => (await q.locks("jobs"))[0]?.waiting === 1);
+  });
+  await assert.rejects(holding, { code: "lost" });
+  assert.equal(await next, "held");
+});
+
+test("a lock's signal has aborted even if it is first read after the release", async (t) => {
+  const q = (await startNode(t)).client();
+  const { signal } = await q.lock("jobs", (lock) => lock);
+  assert.equal(signal.reason.code, "lost");
 });
 
 test("a lock uses its key again, so that the servers do not collect deleted keys in its range", async (t) => {

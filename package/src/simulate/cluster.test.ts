@@ -93,7 +93,7 @@ test("the timeline of a failure shows elections and the client's calls", async (
   });
   await assert.rejects(failing, (error) => {
     assert.ok(error instanceof SimulationFailure);
-    const story = /becomes the cluster's leader[^]*grant a lease of 10 s[^]*put owner[^]*revoke/;
+    const story = /becomes the cluster's leader[^]*grant a lease of 10 s[^]*put owner[^]*delete __quorate\/locks/;
     assert.match(error.timeline.join("\n"), story);
     return true;
   });

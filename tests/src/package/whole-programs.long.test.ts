@@ -254,7 +254,7 @@ test("the cron job keeps a cart that is renewed after the list was read", async 
 });
 
 test("the semaphore's gateway holds a permit while it asks the slow service", async (t) => {
-  const REPORT_URL = await serve(t, async () => [200, `${(await q.locks({ prefix: "reports/permit" })).length} held`]);
+  const REPORT_URL = await serve(t, async () => [200, `${(await q.locks("reports"))[0]?.holders.length} held`]);
   const gateway = await start(t, "semaphore", { REPORT_URL });
   assert.equal(await gateway.ask("GET"), "200 1 held");
   await gateway.stop();
@@ -264,7 +264,7 @@ test("the semaphore's gateway gives up a request that hangs, with its permit", a
   const REPORT_URL = await serve(t, () => new Promise(() => {}));
   const gateway = await start(t, "semaphore", { REPORT_URL, REPORT_TIMEOUT_MS: "50" });
   assert.equal(await gateway.ask("GET"), "500");
-  assert.deepEqual(await q.locks({ prefix: "reports/permit" }), []);
+  assert.deepEqual(await q.locks("reports"), []);
   await gateway.stop();
 });
 

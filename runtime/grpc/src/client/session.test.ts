@@ -5,11 +5,14 @@ import { once } from "node:events";
 import http2, { type ServerHttp2Stream, type ServerOptions } from "node:http2";
 import net, { type AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
+import type { TLSSocket } from "node:tls";
+
+import { Authority } from "@quorate/testkit/authority";
 
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType } from "../http2/protocol.ts";
 import { bytes, message, type MessageCodec, Status } from "../index.ts";
-import { GrpcConnection } from "./connection.ts";
+import { GrpcConnection, type GrpcTls } from "./connection.ts";
 import { framed } from "./framing.ts";
 
 const load: MessageCodec<{ readonly data: Uint8Array }> = message("demo.Load", { data: bytes(1) });
@@ -146,4 +149,23 @@ test("the server has to wait for a slow reader of one stream, while its PINGs an
   for await (const _ of responses) if (++read === 4) break;
   // A reader that stops early cancels the call.
   await once(slow, "close");
+});
+
+test("with TLS, the client asks for HTTP/2 and for the host's name, and both sides check certificates", async (t) => {
+  const [authority, stranger] = [new Authority("authority"), new Authority("stranger")];
+  const [ca, own] = [authority.pem, authority.issue({ names: ["localhost"] })];
+  const server = http2.createSecureServer({ ...own, ca, requestCert: true }).on("stream", echo);
+  t.after(() => server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const open = (host: string, tls: GrpcTls) => GrpcConnection.open(`${host}:${port}`, { tls, timeoutMs: 60_000 });
+  const accepted = new Promise<TLSSocket>((resolve) => server.once("secureConnection", resolve));
+  const connection = await open("localhost", { ...own, ca });
+  t.after(() => connection.close());
+  assert.deepEqual((await connection.unary(METHOD, ONE, { timeoutMs: 60_000 })).response, ONE);
+  const { servername, alpnProtocol } = await accepted;
+  assert.deepEqual([servername, alpnProtocol], ["localhost", "h2"]);
+  await assert.rejects(open("127.0.0.1", { ...own, ca }), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
+  await assert.rejects(open("localhost", { ...own, ca: stranger.pem }), /certificate/);
+  await assert.rejects(open("localhost", { ca }), { code: /ECONNRESET|CERTIFICATE_REQUIRED/ });
 });
