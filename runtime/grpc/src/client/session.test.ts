@@ -163,8 +163,8 @@ test("with TLS, the client asks for HTTP/2 and for the host's name, and both sid
   const connection = await open("localhost", { ...own, ca });
   t.after(() => connection.close());
   assert.deepEqual((await connection.unary(METHOD, ONE, { timeoutMs: 60_000 })).response, ONE);
-  const { servername, alpnProtocol } = await accepted;
-  assert.deepEqual([servername, alpnProtocol], ["localhost", "h2"]);
+  const socket = await accepted;
+  assert.deepEqual([Reflect.get(socket, "servername"), socket.alpnProtocol], ["localhost", "h2"]);
   await assert.rejects(open("127.0.0.1", { ...own, ca }), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
   await assert.rejects(open("localhost", { ...own, ca: stranger.pem }), /certificate/);
   await assert.rejects(open("localhost", { ca }), { code: /ECONNRESET|CERTIFICATE_REQUIRED/ });
