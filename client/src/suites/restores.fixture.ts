@@ -142,7 +142,7 @@ export function testRestores(server: string, start: Start): void {
       await until("the leader is deposed and elected again", () => term.aborted && terms.at(-1) !== term);
       await q.put("limits/rate", "new");
       await until(() => limits.get("rate") === "new");
-      await until(async () => (await q.locks("once")).length === 1);
+      await until("the job has released its lock", async () => (await q.locks("once")).length === 0);
       await recipesWork();
     }
     assert.deepEqual(daily, [0]);
