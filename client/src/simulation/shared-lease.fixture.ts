@@ -73,8 +73,8 @@ async function besideOwnLocks(context: TestContext, turn: (q: Quorate, host: str
     };
     const lead = async ({ signal }: Lock): Promise<void> => {
       signal.addEventListener("abort", () => assert.fail("a host has lost a lock that nobody has broken"));
-      await Promise.all([repeat(), repeat()]);
-      phase.finished++;
+      // If the leader's work threw a turn's error, the release of its lock would hide that error behind the one above.
+      void Promise.all([repeat(), repeat()]).then(() => phase.finished++);
       await new Promise(() => {});
     };
     await q.lead(`own/${name}`, lead, { ttlMs });

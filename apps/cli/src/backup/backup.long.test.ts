@@ -66,7 +66,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   // The old and the restored cluster now run side by side. Their nodes have the same names, but must not mix.
   const restored = await startUp(t, fresh);
   const there = ["--endpoints", restored.nodes[2]!.etcd];
-  assert.equal((await ask("kv", "get", "before", ...there)).stdout, "yes\n");
+  assert.deepEqual(await ask("kv", "get", "before", ...there), { status: 0, stdout: "yes\n", stderr: "" });
   assert.equal((await ask("kv", "get", "after", ...there)).stdout, "");
   assert.equal(await hashOf(restored.nodes[0]!, 2), await hashOf(first, 2));
   assert.equal((await ask("kv", "put", "more", "yes", ...there)).status, 0);

@@ -10,8 +10,8 @@ const decoder = new TextDecoder();
 export class CallLog {
   private readonly member: string;
   private readonly note: (text: string) => void;
-  /** The running calls. Each has its method's path at first, and its description once the request is known. */
-  private readonly calls = new Map<number, string>();
+  /** The running calls, each with the description of its latest request. A stream of watches has many requests. */
+  private readonly calls = new Map<number, { readonly path: string; readonly request: string }>();
 
   constructor(member: string, note: (text: string) => void) {
     this.member = member;
@@ -19,19 +19,19 @@ export class CallLog {
   }
 
   onSent(frame: Frame): void {
-    if (frame.type === "begin") this.calls.set(frame.call, frame.path);
+    if (frame.type === "begin") this.calls.set(frame.call, { path: frame.path, request: frame.path });
     if (frame.type === "cancel") this.calls.delete(frame.call);
     if (frame.type !== "message") return;
-    const path = this.calls.get(frame.call) ?? "";
+    const path = this.calls.get(frame.call)?.path ?? "";
     const request = requestText(path, frame.bytes);
-    this.calls.set(frame.call, request);
+    this.calls.set(frame.call, { path, request });
     // Renewals are so frequent that they would push everything else out of the printed part of the timeline.
     if (path !== METHODS.leaseKeepAlive.path) this.note(`asks ${this.member} to ${request}`);
   }
 
   onReceived(frame: Frame): void {
     if (frame.type !== "end") return;
-    const request = this.calls.get(frame.call);
+    const request = this.calls.get(frame.call)?.request;
     this.calls.delete(frame.call);
     if (request === undefined || frame.code === Status.ok) return;
     this.note(`fails to ${request} on ${this.member}: ${frame.text}`);
