@@ -180,7 +180,7 @@ class Scheduler {
       }
       lock.signal.throwIfAborted();
       // The process may have been paused since the server accepted the record, and another client may be at work already.
-      if (!holder.isHeld) throw lostLock(lock.name);
+      if (!holder.isHeld()) throw lostLock(lock.name);
     } catch (error) {
       if (repeated === undefined) await this.giveBack(run);
       throw error;

@@ -17,6 +17,7 @@ export { type ExclusiveOptions, type Lock, type LockOptions, processName, type T
 export { connect, type ConnectOptions, connectOver, connectThrough, Quorate } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";
 export { type CronSchedule, loadCron } from "./schedule.ts";
-export { type Change, type ClusterMember, type LockStatus } from "./service.ts";
+export { type Change, type ClusterMember } from "./service.ts";
+export { type LockStatus } from "./queue.ts";
 export { type Watch, type WatchOptions } from "./watch.ts";
 export { type Transaction } from "./writes.ts";

@@ -169,7 +169,7 @@ export class Holder {
   }
 
   /** Whether the lock is certainly still held. Unlike the lock's signal, this is correct even right after the process was paused. */
-  get isHeld(): boolean {
+  isHeld(): boolean {
     return this.place.state === "held" && !this.locking.isDisconnected();
   }
 
@@ -197,11 +197,11 @@ export class Holder {
     try {
       wait.signal.throwIfAborted();
       // Check again, because the process may have been paused since the server granted the lock.
-      if (!this.isHeld) throw lostLock(name);
+      if (!this.isHeld()) throw lostLock(name);
       wait.endTimeout();
       const result = await work(this.lockWith(ending));
       // The release also reveals a lock that was broken too recently for the backend's watch to notice.
-      if (!this.isHeld || !(await this.release())) throw lostMeanwhile(name);
+      if (!this.isHeld() || !(await this.release())) throw lostMeanwhile(name);
       return result;
     } finally {
       const released = this.release();

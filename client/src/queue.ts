@@ -8,8 +8,6 @@
  * The backends store the entries. This file has what they all have in common.
  */
 
-import type { LockStatus } from "./service.ts";
-
 /** The part of a request that decides when its entry holds the lock. */
 export interface Mode {
   /** The entry holds the lock while fewer than this many entries stand before it. It is 1, except for a semaphore. */
@@ -27,6 +25,18 @@ export interface QueueEntry extends Mode {
   readonly value: string;
   /** Whether the lock was taken from this holder, whose entry stays only until its lock-delay is over. */
   readonly isBroken: boolean;
+}
+
+/** A lock that is in use. */
+export interface LockStatus {
+  readonly name: string;
+  readonly isShared: boolean;
+  /** The number of permits of a semaphore, and 1 for a lock. */
+  readonly permits: number;
+  /** The current holders. `id` is the key of the holder's entry. During the lock-delay of a broken lock, the list is empty. */
+  readonly holders: readonly { readonly id: string; readonly token: number; readonly value: string }[];
+  /** Number of calls that are waiting for the lock. */
+  readonly waiting: number;
 }
 
 /** Returns the entries that hold the lock. `queue` must begin with the oldest entry. */

@@ -50,9 +50,10 @@ import {
   type Tried,
   type Work,
 } from "./lock.ts";
+import type { LockStatus } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
 import { type CronSchedule, readSchedule } from "./schedule.ts";
-import type { ClusterMember, LockRequest, LockStatus, Service, Session } from "./service.ts";
+import type { ClusterMember, LockRequest, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
 import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";

@@ -6,7 +6,7 @@
 import type { Limit } from "@quorate/calls";
 
 import type { Entry, Keys } from "./keys.ts";
-import type { Mode, Place } from "./queue.ts";
+import type { LockStatus, Mode, Place } from "./queue.ts";
 import type { Trouble } from "./trouble.ts";
 
 /** The result of reading a key or a prefix. */
@@ -100,18 +100,6 @@ export interface LockRequest extends Mode {
 
 /** Is told why an attempt has failed, so that a call that runs out of time can give the reason. */
 export type OnFailure = (error: unknown) => void;
-
-/** A lock that is in use. */
-export interface LockStatus {
-  readonly name: string;
-  readonly isShared: boolean;
-  /** The number of permits of a semaphore, and 1 for a lock. */
-  readonly permits: number;
-  /** The current holders. `id` is the key of the holder's entry. During the lock-delay of a broken lock, the list is empty. */
-  readonly holders: readonly { readonly id: string; readonly token: number; readonly value: string }[];
-  /** Number of calls that are waiting for the lock. */
-  readonly waiting: number;
-}
 
 /** A lease for the application's keys. */
 export interface Session {

@@ -4,7 +4,7 @@ import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
 import type { Keys } from "../keys.ts";
-import type { Place } from "../queue.ts";
+import type { LockStatus, Place } from "../queue.ts";
 import type {
   Batch,
   ClusterMember,
@@ -13,7 +13,6 @@ import type {
   FollowOptions,
   LiveOptions,
   LockRequest,
-  LockStatus,
   OnFailure,
   Service,
   Session,

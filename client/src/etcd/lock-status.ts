@@ -5,8 +5,7 @@ import { binaryOf, type KeyValueMessage, METHODS } from "@quorate/etcd/wire";
 
 import { type Keys, textOf } from "../keys.ts";
 import { entriesPrefix, lockNameOf, readLabel } from "../lock-keys.ts";
-import { type QueueEntry, statusOf } from "../queue.ts";
-import type { LockStatus } from "../service.ts";
+import { type LockStatus, type QueueEntry, statusOf } from "../queue.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";
 import { type Operation, TXN } from "./txn.ts";

@@ -57,7 +57,7 @@ test("a client that waits for the same lock again does not read its queue again"
 
 test("a waiter whose read of the queue is refused loses its place, and the next one begins a new watch", async (t) => {
   const q = (await startNode(t)).client();
-  const { unary } = GrpcConnection.prototype;
+  const { unary } = GrpcConnection.prototype; // oxlint-disable-line typescript/unbound-method
   let isRefused = true;
   t.mock.method(GrpcConnection.prototype, "unary", function (this: GrpcConnection, ...call: Parameters<typeof unary>) {
     const refusal = { code: Status.permissionDenied, message: "permission denied", isUnknown: false };

@@ -98,7 +98,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a scheduled run begins although its leader was replaced during a pause",
-    edit: ["every.js", "!holder.isHeld", "false"],
+    edit: ["every.js", "!holder.isHeld()", "false"],
     recipe: "every",
     symptom: /work began under/,
   },

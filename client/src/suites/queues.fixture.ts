@@ -78,8 +78,9 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     const clients = [client(), client(), client()];
     for (let round = 0; round < 10; round++) {
       let lost = 0;
+      const haveAllLost = (): boolean => lost >= 8;
       const work = async (): Promise<void> => {
-        while (lost < 8) assert.equal((await clients[0]!.locks("refresh"))[0]?.waiting, 0);
+        while (!haveAllLost()) assert.equal((await clients[0]!.locks("refresh"))[0]?.waiting, 0);
       };
       const attempt = async (n: number) => (await clients[n % 3]!.tryLock("refresh", work)).isAcquired || void lost++;
       assert.equal((await Promise.all(numbers(9).map(attempt))).filter(Boolean).length, 1);

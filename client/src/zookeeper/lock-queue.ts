@@ -31,8 +31,17 @@ import {
 
 import { type Keys, textOf } from "../keys.ts";
 import { entriesPrefix, labelOf, lockNameOf, queueKey, readLabel } from "../lock-keys.ts";
-import { holdersIn, type Mode, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
-import type { LockRequest, LockStatus, OnFailure } from "../service.ts";
+import {
+  holdersIn,
+  type LockStatus,
+  type Mode,
+  Place,
+  type QueueEntry,
+  RELEASE_MS,
+  statusOf,
+  WATCH_AFTER_MS,
+} from "../queue.ts";
+import type { LockRequest, OnFailure } from "../service.ts";
 import { orAborted } from "../signals.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory, nextSequence } from "./changes.ts";
@@ -136,7 +145,7 @@ export class OwnEntry {
     // Treat the lock as lost if a watch is refused too, because we could no longer notice that our node was deleted.
     void detached(() => this.watch(place))
       .catch(() => {})
-      .then(() => {
+      .finally(() => {
         validity.signal.removeEventListener("abort", lose);
         if (!this.ending.signal.aborted) lose();
       });
@@ -247,9 +256,10 @@ async function readEntries(session: Caller, names: Keys): Promise<readonly Queue
     .filter(({ path, stat }) => SEQUENCE.test(path) && stat.ephemeralOwner !== 0)
     .map(({ path, data = "", stat }) => {
       const id = keyOf(session, path);
-      const { hasDelay, ...mode } = readLabel(id);
+      const { permits, isShared, hasDelay } = readLabel(id);
       const value = textOf(Buffer.from(data, "latin1"));
-      return { ...mode, name: lockNameOf(id), id, token: stat.czxid, value, isBroken: hasDelay && stat.version > 0 };
+      const isBroken = hasDelay && stat.version > 0;
+      return { permits, isShared, name: lockNameOf(id), id, token: stat.czxid, value, isBroken };
     });
 }
 

@@ -7,7 +7,7 @@ import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeeper/client";
 
 import type { Keys } from "../keys.ts";
-import type { Place } from "../queue.ts";
+import type { LockStatus, Place } from "../queue.ts";
 import type {
   Batch,
   ClusterMember,
@@ -15,7 +15,6 @@ import type {
   Committed,
   LiveOptions,
   LockRequest,
-  LockStatus,
   OnFailure,
   Service,
   Session,

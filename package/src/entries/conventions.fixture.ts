@@ -32,8 +32,7 @@ const machine = { apply: (_command: number) => 0, snapshot: () => [], restore: a
 const silent = { onStart() {}, onMessage() {}, onTimer() {}, onRequest() {} };
 const work = (): void => {};
 
-let cluster: Cluster;
-let directory: string;
+let cluster: Cluster, directory: string;
 /** Undoes what the current test has done, in reverse order. */
 const cleanups: (() => unknown)[] = [];
 

@@ -33,9 +33,10 @@ export class ChubbyLocks implements LockClient {
     try {
       const lock = await acquire(cell, path, options);
       const { value } = options;
-      if (!lock.isHeld || (value !== "" && !(await cell.writeAsHolder(lock, path, value)))) throw lost(path);
+      const isHeld = (): boolean => lock.isHeld;
+      if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value)))) throw lost(path);
       const result = await work({ token: lock.generation, signal: lock.signal });
-      if (!lock.isHeld) throw lost(path);
+      if (!isHeld()) throw lost(path);
       return result;
     } catch (error) {
       throw hasReason(error, "expired", "invalidHandle") ? lost(path) : error;

@@ -33,8 +33,11 @@ export async function breakLock(name: string, flags: ClientFlags, terminal: Term
     await operate(cell, "/chubby/break", { path: lock.name });
   } else {
     const q = connect(lock.url, { ...lock.options, timeoutMs: TIMEOUT_MS });
-    const holders = await q.breakLock(name).finally(() => q.close());
-    if (holders === 0) throw new QuorateError("refused", `the lock ${name} is not held`);
+    try {
+      if ((await q.breakLock(name)) === 0) throw new QuorateError("refused", `the lock ${name} is not held`);
+    } finally {
+      await q.close();
+    }
   }
   terminal.write(`${lock.name} was taken from its holders\n`);
   return EXIT.fine;

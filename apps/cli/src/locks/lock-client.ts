@@ -3,7 +3,6 @@
 import { QuorateError } from "@quorate/calls";
 import { connect, type Keys, type Lock, type LockStatus } from "@quorate/client";
 
-import { ChubbyLocks } from "../chubby/locks.ts";
 import type { Target } from "../cluster/target.ts";
 
 export type Held = Pick<Lock, "token" | "signal">;
@@ -25,10 +24,8 @@ export interface LockClient {
   close(): Promise<void>;
 }
 
-/** @param timeoutMs - The timeout of each request, if it is not the client's default. */
-export function lockClient({ protocol, url, endpoints, options }: Target, timeoutMs?: number): LockClient {
-  if (protocol === "chubby")
-    return new ChubbyLocks({ endpoints, timeoutMs, tls: options.tls, token: options.password });
+/** Returns the locks of an etcd or ZooKeeper service. */
+export function libraryLocks({ url, options }: Target, timeoutMs: number | undefined): LockClient {
   const q = connect(url, { ...options, timeoutMs });
   return {
     async hold(name, work, { ifFree, ...lockOptions }) {

@@ -4,11 +4,11 @@ import type { Keys, LockStatus } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
 
 import { locate } from "../chubby/cell.ts";
-import { lockPath } from "../chubby/locks.ts";
+import { ChubbyLocks, lockPath } from "../chubby/locks.ts";
 import { endpointsOf } from "../cluster/endpoints.ts";
 import { type ClientFlags, type Target, targetOf } from "../cluster/target.ts";
 import { CliError } from "../errors.ts";
-import { lockClient } from "./lock-client.ts";
+import { libraryLocks, type LockClient } from "./lock-client.ts";
 
 export interface NamedLock extends Target {
   /** The lock's name. For Chubby, this is its path within the cell. */
@@ -28,6 +28,13 @@ export async function findLock(name: string, flags: ClientFlags, isPrefix: boole
   const { endpoints, tls } = endpointsOf(cell.flags, HTTP);
   const options = { ...target.options, ...(tls && { tls }) };
   return { ...target, endpoints, url: `chubby://${endpoints.join(",")}`, options, name: cell.path };
+}
+
+/** @param timeoutMs - The timeout of each request, if it is not the client's default. */
+export function lockClient(target: Target, timeoutMs?: number): LockClient {
+  const { protocol, endpoints, options } = target;
+  if (protocol !== "chubby") return libraryLocks(target, timeoutMs);
+  return new ChubbyLocks({ endpoints, timeoutMs, tls: options.tls, token: options.password });
 }
 
 /** Lists locks with a new client that has a short timeout. */

@@ -8,8 +8,8 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
-import { type Held, type LockClient, lockClient } from "./lock-client.ts";
-import { findLock, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
+import type { Held, LockClient } from "./lock-client.ts";
+import { findLock, lockClient, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
 
 /** Flags of the commands that hold a lock. `delay`, `ttl` and `wait` are in seconds. */
 export interface HoldFlags extends ClientFlags {
