@@ -14,6 +14,7 @@ cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit
 declare -A recipes=(
   [actionlint]="from_conda actionlint=1 shellcheck" # Checks the GitHub workflows, and with shellcheck their scripts.
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
+  [buf]="from_npm @bufbuild/buf@1.76.0 @bufbuild/protoc-gen-es@2.17.0" # For tools/protobuf.mjs.
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
   [deno]="from_npm deno@2.9.6"

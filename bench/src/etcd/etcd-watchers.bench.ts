@@ -8,7 +8,7 @@
  * watcher has its own.
  */
 
-import { METHODS, type WatchCreateRequest, watchCreateRequest } from "@quorate/etcd/wire";
+import { METHODS, watchCreateRequest, type WatchCreateRequest } from "@quorate/etcd/wire";
 import type { GrpcConnection } from "@quorate/grpc/client";
 
 import { type Cluster, cpuSeconds, hasEtcd, HOST, startEtcd, startQuorate } from "../clusters.ts";

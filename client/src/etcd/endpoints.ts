@@ -21,13 +21,7 @@ import {
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
-import {
-  type CallStatus,
-  type Dial,
-  GrpcConnection,
-  type GrpcStream,
-  type GrpcUnaryMethod,
-} from "@quorate/grpc/client";
+import { type CallStatus, type Dial, GrpcConnection, type GrpcStream, type GrpcMethod } from "@quorate/grpc/client";
 
 import { adviceFor } from "../addresses.ts";
 import type { OnFailure } from "../service.ts";
@@ -70,9 +64,9 @@ export interface CallOptions {
 }
 
 /** What a unary call needs of a method. The codecs in txn.ts offer no more than this. */
-export interface UnaryMethod<Request, Response> extends GrpcUnaryMethod<Request, Response> {
+export interface UnaryMethod<Request, Response> extends GrpcMethod<Request, Response> {
   readonly isRead: boolean;
-  readonly request: GrpcUnaryMethod<Request, Response>["request"] & {
+  readonly request: GrpcMethod<Request, Response>["request"] & {
     readonly create: (fields: Partial<Request>) => Request;
   };
 }

@@ -6,7 +6,7 @@
  * get slower each time it is taken.
  */
 
-import type { Binary } from "@quorate/etcd/wire";
+import { type Binary } from "@quorate/etcd/wire";
 
 /** The numbers of the client's entries in one queue. */
 interface Numbers {

@@ -35,4 +35,4 @@ export { type StoreSizes } from "./state/sizes.ts";
 export { EtcdStore, type LeaseInfo } from "./state/store.ts";
 export { type Binary, binaryOf, bytesOf, NO_END, prefixEnd } from "./wire/binary.ts";
 export type { Denials } from "./gateway/operations.ts";
-export { ETCD_NAMES, JSON_METHODS } from "./gateway/json/json-methods.ts";
+export { JSON_METHODS } from "./gateway/json/json-methods.ts";

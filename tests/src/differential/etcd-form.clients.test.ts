@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { ETCD_NAMES, JSON_METHODS } from "@quorate/etcd";
-import { fromJson } from "@quorate/grpc";
+import { JSON_METHODS } from "@quorate/etcd";
+import { binaryOfJson } from "@quorate/grpc";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { withCluster } from "@quorate/testkit/cluster";
 import { EtcdCluster } from "@quorate/testkit/peers/etcd";
@@ -120,8 +120,8 @@ test("the comparison covers every call", () => {
 test("answers over gRPC have the headers, trailers and frames of etcd's", (t) =>
   compare(t, [
     ...CALLS.map(([url, request = {}, messages]): Question => {
-      const { path, request: codec } = JSON_METHODS.get(url)!;
-      const body = codec.toBytes(fromJson(codec, request, ETCD_NAMES));
+      const { path, schema } = JSON_METHODS.get(url)!;
+      const body = binaryOfJson(schema.input, request);
       return [`gRPC ${url}`, (endpoint) => grpcForm(endpoint, { path, body, messages })];
     }),
     ...["/etcdserverpb.KV/Unknown", "/unknown.Service/Method", "/grpc.health.v1.Health/Check"].map((path): Question => [

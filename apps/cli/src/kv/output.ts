@@ -2,10 +2,10 @@
 
 import { isUtf8 } from "node:buffer";
 
-import type {
-  EventMessage as WatchEvent,
-  KeyValueMessage as KeyValue,
-  RangeResponseMessage as RangeResponse,
+import {
+  type EventMessage as WatchEvent,
+  type KeyValueMessage as KeyValue,
+  type RangeResponseMessage as RangeResponse,
 } from "@quorate/etcd/wire";
 
 /** A key-value pair in JSON, with `keyBase64` and `valueBase64` for bytes that are not UTF-8. */

@@ -5,7 +5,7 @@ import net, { type AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { bytes, message, type MessageCodec, type ServerCall, Status } from "../index.ts";
+import { type ServerCall, Status } from "../index.ts";
 import { GrpcServer } from "../server/server.ts";
 import { GrpcConnection, type GrpcMethod } from "./connection.ts";
 import { framed, MessageReader } from "./framing.ts";
@@ -14,7 +14,7 @@ interface Load {
   readonly data: Uint8Array;
 }
 
-const load: MessageCodec<Load> = message("demo.Load", { data: bytes(1) });
+const load = { toBytes: ({ data }: Load) => data, decode: (data: Uint8Array): Load => ({ data }) };
 const method = (name: string): GrpcMethod<Load, Load> => {
   return { path: `/demo.Loads/${name}`, request: load, response: load };
 };

@@ -11,7 +11,6 @@ import { connect as connectTls } from "node:tls";
 import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 
 import { ConnectionError, Http2Code } from "../http2/protocol.ts";
-import type { MessageCodec } from "../protobuf/fields.ts";
 import { Status } from "../server/status.ts";
 import { type CallStatus, LATE, statusOf, UNSENT } from "./call-status.ts";
 import { framed, MessageReader } from "./framing.ts";
@@ -21,13 +20,6 @@ import type { Dial, TransportSession, TransportStream } from "./transport.ts";
 /** A method of a service with the codecs of its messages. */
 export interface GrpcMethod<Request, Response> {
   /** The method's HTTP path, in the form `/package.Service/Method`. */
-  readonly path: string;
-  readonly request: MessageCodec<Request>;
-  readonly response: MessageCodec<Response>;
-}
-
-/** What a unary call needs of a method, so that a caller can bring hand-written codecs. */
-export interface GrpcUnaryMethod<Request, Response> {
   readonly path: string;
   readonly request: { readonly toBytes: (message: Request) => Uint8Array };
   readonly response: { readonly decode: (bytes: Uint8Array) => Response };
@@ -140,7 +132,7 @@ export class GrpcConnection {
 
   /** Calls a method with one request and one response. The result has no `response` if the call failed. */
   unary<Request, Response>(
-    { path, request, response }: GrpcUnaryMethod<Request, Response>,
+    { path, request, response }: GrpcMethod<Request, Response>,
     message: Request,
     { timeoutMs, isOfAnySize = false, metadata, isBackground = false }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {
@@ -246,7 +238,7 @@ function headersOf(path: string, metadata: CallOptions["metadata"]): Record<stri
 
 async function* messagesOf<Response>(
   stream: TransportStream | undefined,
-  codec: MessageCodec<Response>,
+  codec: GrpcMethod<never, Response>["response"],
 ): AsyncGenerator<Response, void, undefined> {
   if (stream === undefined) return;
   const messages: Response[] = [];

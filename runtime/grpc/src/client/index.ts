@@ -5,7 +5,6 @@ export {
   type GrpcMethod,
   type GrpcStream,
   type GrpcTls,
-  type GrpcUnaryMethod,
   type OpenOptions,
 } from "./connection.ts";
 export { framed } from "./framing.ts";

@@ -3,17 +3,17 @@
  * a whole.
  */
 
+import type { DescMessage } from "@bufbuild/protobuf";
 import { invariant } from "@quorate/kernel";
 
-import type { Field, MessageCodec } from "./fields.ts";
-import { codecOf, type JsonNames, toJson } from "./json.ts";
+import { jsonOfBinary } from "./json.ts";
 
 const VARINT = 0;
 const DELIMITED = 2;
 
 /** A protobuf message whose conversion to JSON has begun, and will continue when more of its bytes arrive. */
 interface Open {
-  readonly codec: MessageCodec<object>;
+  readonly schema: DescMessage;
   /** Byte offset of this message's end, counted from the start of the outermost message. */
   readonly end: number;
   /** The JSON property of this message that was written last. */
@@ -21,16 +21,14 @@ interface Open {
 }
 
 export class JsonParts {
-  private readonly names: JsonNames;
   /** The messages that have been begun but not finished, from the outermost to the innermost. */
   private readonly open: Open[];
   /** Total length in bytes of the parts converted so far. */
   private offset = 0;
 
   /** @param length - Length of the whole encoded message in bytes. It must be more than 0. */
-  constructor(codec: MessageCodec<object>, length: number, names: JsonNames) {
-    this.names = names;
-    this.open = [{ codec, end: length, last: undefined }];
+  constructor(schema: DescMessage, length: number) {
+    this.open = [{ schema, end: length, last: undefined }];
   }
 
   get isComplete(): boolean {
@@ -65,8 +63,7 @@ export class JsonParts {
 
   /** Converts a run of complete fields that all have the same field number. */
   private members(message: Open, fields: Uint8Array): string {
-    const json = toJson(message.codec, message.codec.decode(fields), this.names);
-    return Object.entries(json)
+    return Object.entries(jsonOfBinary(message.schema, fields))
       .map(([name, value]) => {
         const [text, isList] = [JSON.stringify(value), Array.isArray(value)];
         return beginMember(message, name, isList) + (isList ? text.slice(1, -1) : text);
@@ -76,14 +73,10 @@ export class JsonParts {
 
   /** Begins a nested message that continues in later parts. */
   private enter(outer: Open, number: number, end: number): string {
-    const found = Object.entries<Field<unknown>>(outer.codec.fields)
-      .flatMap(([name, field]) => Object.entries(field.members ?? { [name]: field }))
-      .find(([, field]) => field.number === number);
-    invariant(found?.[1].codec !== undefined, "a part ends between two fields");
-    const [name, field] = found;
-    this.open.push({ codec: codecOf(field), end, last: undefined });
-    const isList = field.shape === "repeatedNested";
-    return `${beginMember(outer, this.names.nameOf(outer.codec.name, name), isList)}{`;
+    const field = outer.schema.fields.find((each) => each.number === number);
+    invariant(field?.message !== undefined, "a part ends between two fields");
+    this.open.push({ schema: field.message, end, last: undefined });
+    return `${beginMember(outer, field.name, field.fieldKind === "list")}{`;
   }
 }
 

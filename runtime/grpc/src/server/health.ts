@@ -5,9 +5,10 @@
  * that has stopped reading receives only the latest status when it reads again.
  */
 
-import { enumeration, string, type MessageCodec } from "../protobuf/fields.ts";
-import { message } from "../protobuf/message.ts";
-import type { DescribedMethod } from "../reflection/descriptors.ts";
+import { create, toBinary } from "@bufbuild/protobuf";
+
+import { HealthCheckRequestSchema, HealthCheckResponseSchema } from "../generated/health_pb.ts";
+import { decode } from "../protobuf/decode.ts";
 import type { CallHandler, ServerCall } from "./call.ts";
 import type { GrpcServer } from "./server.ts";
 import { Status } from "./status.ts";
@@ -18,29 +19,8 @@ export const Health = { unknown: 0, serving: 1, notServing: 2, serviceUnknown: 3
 /** One of {@link Health}. */
 export type HealthStatus = (typeof Health)[keyof typeof Health];
 
-interface HealthCheckRequest {
-  readonly service: string;
-}
-
-interface HealthCheckResponse {
-  readonly status: number;
-}
-
-const request: MessageCodec<HealthCheckRequest> = message("grpc.health.v1.HealthCheckRequest", { service: string(1) });
-
-const response: MessageCodec<HealthCheckResponse> = message("grpc.health.v1.HealthCheckResponse", {
-  status: enumeration(1),
-});
-
 const CHECK = "/grpc.health.v1.Health/Check";
 const WATCH = "/grpc.health.v1.Health/Watch";
-
-/** The methods of the service, for reflection. */
-export const HEALTH_METHODS: readonly DescribedMethod[] = [CHECK, WATCH].map((path) => {
-  const method = { path, request, response, clientStreams: false, serverStreams: path === WATCH };
-  // The cast is safe because server reflection only reads the codecs' names and fields.
-  return method as unknown as DescribedMethod;
-});
 
 interface Watcher {
   readonly call: ServerCall;
@@ -70,9 +50,9 @@ export class HealthService {
   }
 
   private check(call: ServerCall, bytes: Uint8Array): void {
-    const status = this.states.get(request.decode(bytes).service);
+    const status = this.states.get(decode(HealthCheckRequestSchema, bytes).service);
     if (status === undefined) call.finish(Status.notFound, "unknown service");
-    else call.respond(response.toBytes({ status }));
+    else call.respond(responseOf(status));
   }
 
   private watch(call: ServerCall): CallHandler {
@@ -83,7 +63,7 @@ export class HealthService {
     return {
       onMessage: (bytes) => {
         if (watcher !== undefined) return;
-        const added = { call, service: request.decode(bytes).service, sent: undefined };
+        const added = { call, service: decode(HealthCheckRequestSchema, bytes).service, sent: undefined };
         watcher = added;
         this.watchers.add(added);
         call.onDrain = () => this.notify(added);
@@ -99,6 +79,10 @@ export class HealthService {
     const status = this.states.get(watcher.service) ?? Health.serviceUnknown;
     if (status === watcher.sent || watcher.call.writableBytes() > 0) return;
     watcher.sent = status;
-    watcher.call.send(response.toBytes({ status }));
+    watcher.call.send(responseOf(status));
   }
+}
+
+function responseOf(status: HealthStatus): Uint8Array {
+  return toBinary(HealthCheckResponseSchema, create(HealthCheckResponseSchema, { status }));
 }

@@ -171,7 +171,7 @@ test("the health service answers, and notifies watchers of changes", async () =>
   client.call(7, Buffer.from("0a05", "hex"), to("Check"));
   const { status, message } = await client.response(7);
   assert.equal(status, String(Status.internal));
-  assert.match(message, /^grpc: error unmarshalling request: truncated/);
+  assert.match(message, /^grpc: error unmarshalling request: premature EOF/);
   client.destroy();
   await server.close(0);
 });

@@ -30,7 +30,7 @@ import { defaultFrameBytes, defaultWindow, flag } from "../http2/protocol.ts";
 import { sniff, type Sniffed } from "../http2/sniff.ts";
 import type { Http2Stream } from "../http2/stream.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
-import { ProtobufError } from "../protobuf/error.ts";
+import { ProtobufError } from "../protobuf/decode.ts";
 import {
   type CallHost,
   type Route,

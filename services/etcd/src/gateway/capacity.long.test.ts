@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { alarmRequest, alarmResponse } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
@@ -36,7 +36,7 @@ test("a member accepts no more concurrent puts than its quota holds, and then al
     // After a linearizable read, the member has applied all puts.
     await client.range("absent");
     await assert.rejects(client.put("small", "1"), NO_SPACE);
-    const { alarms } = await client.call("Maintenance/Alarm", alarmRequest, alarmResponse, {});
+    const { alarms } = await client.call(METHODS.alarm, {});
     assert.deepEqual(
       alarms.map(({ alarm }) => alarm),
       [1],

@@ -3,15 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import { type ChangeMembers, HostError, isUnstartedMember } from "@quorate/host";
 
-import {
-  memberAddRequest,
-  memberAddResponse,
-  memberListRequest,
-  memberListResponse,
-  memberPromoteRequest,
-  memberRemoveRequest,
-  memberUpdateRequest,
-} from "../wire/cluster-messages.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 class ClusterClient {
@@ -23,26 +15,23 @@ class ClusterClient {
 
   add(peerUrls: readonly string[], isLearner: boolean) {
     const request = { peerUrls, isLearner };
-    return this.client.call("Cluster/MemberAdd", memberAddRequest, memberAddResponse, request);
+    return this.client.call(METHODS.memberAdd, request);
   }
 
   list() {
-    return this.client.call("Cluster/MemberList", memberListRequest, memberListResponse, { linearizable: true });
+    return this.client.call(METHODS.memberList, { linearizable: true });
   }
 
   remove(id: string) {
-    const method = "Cluster/MemberRemove";
-    return this.client.call(method, memberRemoveRequest, memberListResponse, { id });
+    return this.client.call(METHODS.memberRemove, { id });
   }
 
   promote(id: string) {
-    const method = "Cluster/MemberPromote";
-    return this.client.call(method, memberPromoteRequest, memberListResponse, { id });
+    return this.client.call(METHODS.memberPromote, { id });
   }
 
   update(id: string, peerUrls: readonly string[]) {
-    const method = "Cluster/MemberUpdate";
-    return this.client.call(method, memberUpdateRequest, memberListResponse, { id, peerUrls });
+    return this.client.call(METHODS.memberUpdate, { id, peerUrls });
   }
 }
 

@@ -11,15 +11,7 @@ import { type ChangeMembers, type MemberProblem, unstartedMember } from "@quorat
 import { type MembershipChange } from "@quorate/consensus";
 import { formatAddress, parseUrl } from "@quorate/net";
 
-import {
-  memberAddRequest,
-  memberAddResponse,
-  memberListRequest,
-  memberListResponse,
-  memberPromoteRequest,
-  memberRemoveRequest,
-  memberUpdateRequest,
-} from "../wire/cluster-messages.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { needsRoot } from "./auth/callers.ts";
 import { type Calls } from "./calls.ts";
@@ -80,14 +72,14 @@ export class ClusterService {
   }
 
   private list(call: ServerCall, message: Buffer): void {
-    const { linearizable } = memberListRequest.decode(message);
+    const { linearizable } = METHODS.memberList.request.decode(message);
     const answer = (): void => this.respond(call, this.options.memberList.members);
     if (linearizable) this.options.calls.whenReadable(call, undefined, answer);
     else answer();
   }
 
   private add(call: ServerCall, message: Buffer): void {
-    const { peerUrls, isLearner } = memberAddRequest.decode(message);
+    const { peerUrls, isLearner } = METHODS.memberAdd.request.decode(message);
     const { memberList, token, store, headers } = this.options;
     const address = this.addressIn(call, peerUrls, undefined);
     if (address === undefined) return;
@@ -100,12 +92,12 @@ export class ClusterService {
       const others = memberList.members.filter((each) => each.id !== id);
       const members = [...others, member];
       const header = headers.at(store.revision);
-      call.respond(memberAddResponse.toBytes({ header, member, members }));
+      call.respond(METHODS.memberAdd.response.toBytes({ header, member, members }));
     });
   }
 
   private remove(call: ServerCall, message: Buffer): void {
-    const member = this.find(call, memberRemoveRequest.decode(message).id);
+    const member = this.find(call, METHODS.memberRemove.request.decode(message).id);
     if (member === undefined) return;
     this.change(call, { type: "remove", node: member.node }, () => {
       this.respond(
@@ -116,7 +108,7 @@ export class ClusterService {
   }
 
   private promote(call: ServerCall, message: Buffer): void {
-    const member = this.find(call, memberPromoteRequest.decode(message).id);
+    const member = this.find(call, METHODS.memberPromote.request.decode(message).id);
     if (member === undefined) return;
     if (!member.isLearner) return refuse(call, REFUSALS.wrongRole);
     this.change(call, { type: "promote", node: member.node }, () => {
@@ -125,7 +117,7 @@ export class ClusterService {
   }
 
   private update(call: ServerCall, message: Buffer): void {
-    const { id, peerUrls } = memberUpdateRequest.decode(message);
+    const { id, peerUrls } = METHODS.memberUpdate.request.decode(message);
     const member = this.find(call, id);
     if (member === undefined) return;
     const address = this.addressIn(call, peerUrls, member);
@@ -186,7 +178,8 @@ export class ClusterService {
   private respond(call: ServerCall, members: readonly KnownMember[]): void {
     const { store, headers } = this.options;
     const header = headers.at(store.revision);
-    call.respond(memberListResponse.toBytes({ header, members }));
+    // The responses to MemberRemove, MemberUpdate and MemberPromote have the same fields.
+    call.respond(METHODS.memberList.response.toBytes({ header, members }));
   }
 }
 

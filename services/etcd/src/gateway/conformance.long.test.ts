@@ -7,7 +7,8 @@ import { type Address } from "@quorate/net";
 
 import { type EtcdResult } from "../state/results.ts";
 import { EtcdStore } from "../state/store.ts";
-import { bytesOf, rangeRequestMessage } from "../wire/index.ts";
+import { bytesOf } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { EtcdClient } from "./harness.fixture.ts";
 import { settings as table } from "../settings.ts";
 import { EtcdServer } from "./server.ts";
@@ -35,7 +36,7 @@ class Client implements GatewayClient {
   /** Requests a large value repeatedly with a flow-control window of 0 for the responses. */
   async flood(bytes: number): Promise<void> {
     await this.client.put("large", Buffer.alloc(1 << 20));
-    const request = rangeRequestMessage.toBytes(rangeRequestMessage.create({ key: bytesOf("large") }));
+    const request = METHODS.range.request.toBytes(METHODS.range.request.create({ key: bytesOf("large") }));
     const prefix = Buffer.alloc(5);
     prefix.writeUInt32BE(request.length, 1);
     const { host, port } = this.address;

@@ -5,7 +5,8 @@ import { until } from "@quorate/testkit/wait";
 
 import type { EtcdSettings } from "../settings.ts";
 import { put, run } from "../state/requests.fixture.ts";
-import { bytesOf, deleteRangeRequestMessage, deleteRangeResponseMessage } from "../wire/index.ts";
+import { bytesOf } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { TestCluster } from "./harness.fixture.ts";
 
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
@@ -68,7 +69,7 @@ test("live data fills the store, and deleting it in one revision makes room", as
   for (let i = 0; i < 10_000; i++) run(store, put(`${i}`.padEnd(100), ""));
   await assert.rejects(client.put("a", "1"), NO_SPACE);
   const all = { key: bytesOf("\0"), rangeEnd: bytesOf("\0") };
-  await client.call("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage, all);
+  await client.call(METHODS.deleteRange, all);
   await client.put("a", "1");
   await until("the deletions are removed", () => store.sizes().memory < 0.75 * MIB);
 });

@@ -6,7 +6,8 @@ import { test } from "node:test";
 
 import { Client, credentials } from "@grpc/grpc-js";
 import { EtcdServer, EtcdStore } from "@quorate/etcd";
-import { bytesOf, putRequestMessage, putResponseMessage } from "@quorate/etcd/wire";
+import { bytesOf } from "@quorate/etcd/wire";
+import { METHODS } from "../wire/methods.ts";
 import { Node } from "@quorate/host";
 import { defaultsOf } from "@quorate/service/settings";
 
@@ -39,9 +40,9 @@ test("the example of the README runs", async () => {
   const { host, port } = await server.listen({ host: "127.0.0.1", port: 0 });
 
   const client = new Client(`${host}:${port}`, credentials.createInsecure());
-  const put = putRequestMessage.create({ key: bytesOf("greeting"), value: Buffer.from("hello") });
-  const { toBytes } = putRequestMessage;
-  const { decode } = putResponseMessage;
+  const put = METHODS.put.request.create({ key: bytesOf("greeting"), value: Buffer.from("hello") });
+  const { toBytes } = METHODS.put.request;
+  const { decode } = METHODS.put.response;
   client.makeUnaryRequest("/etcdserverpb.KV/Put", toBytes, (bytes) => decode(bytes), put, onAnswer);
   await answered;
   assert.equal(store.revision, 2);

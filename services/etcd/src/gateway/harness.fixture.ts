@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
-import { type MessageCodec } from "@quorate/grpc";
 import { type Group, type Node } from "@quorate/host";
 import { type Address } from "@quorate/net";
 import { defaultsOf } from "@quorate/service/settings";
@@ -17,29 +16,15 @@ import { type EtcdResult } from "../state/results.ts";
 import { EtcdStore } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
-  compactionRequestMessage,
-  compactionResponseMessage,
-  deleteRangeRequestMessage,
-  deleteRangeResponseMessage,
-  leaseGrantRequest,
-  leaseGrantResponse,
-  leaseKeepAliveRequest,
-  leaseKeepAliveResponse,
-  leaseTimeToLiveRequest,
-  leaseTimeToLiveResponse,
+  type EtcdMethod,
+  METHODS,
   type PutRequestMessage,
-  putRequestMessage,
-  putResponseMessage,
   type RangeRequestMessage,
-  rangeRequestMessage,
-  rangeResponseMessage,
   type WatchCreateRequest,
   watchCreateRequest,
   type WatchRequest,
-  watchRequest,
   type WatchResponse,
-  watchResponse,
-} from "../wire/index.ts";
+} from "../wire/methods.ts";
 import { type EtcdSettings, settings as table } from "../settings.ts";
 import { EtcdServer, type EtcdServerOptions } from "./server.ts";
 
@@ -246,15 +231,13 @@ export class EtcdClient {
   }
 
   call<Request, Response>(
-    method: string,
-    requests: MessageCodec<Request>,
-    responses: MessageCodec<Response>,
+    { path, request: requests, response: responses }: EtcdMethod<Request, Response>,
     request: Partial<Request>,
     metadata: Readonly<Record<string, string>> = {},
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
       this.client.makeUnaryRequest(
-        pathOf(method),
+        path,
         (value: Request) => Buffer.from(requests.toBytes(value)),
         (bytes) => responses.decode(bytes),
         requests.create(request),
@@ -268,13 +251,11 @@ export class EtcdClient {
   }
 
   open<Request, Response>(
-    method: string,
-    requests: MessageCodec<Request>,
-    responses: MessageCodec<Response>,
+    { path, request: requests, response: responses }: EtcdMethod<Request, Response>,
     metadata: Readonly<Record<string, string>> = {},
   ): ClientDuplexStream<Request, Response> {
     return this.client.makeBidiStreamRequest(
-      pathOf(method),
+      path,
       (value: Request) => Buffer.from(requests.toBytes(value)),
       (bytes) => responses.decode(bytes),
       metadataOf(metadata),
@@ -283,50 +264,44 @@ export class EtcdClient {
 
   put(key: string, value: string | Uint8Array, more: Partial<PutRequestMessage> = {}) {
     const request = { key: bytesOf(key), value: Buffer.from(value), ...more };
-    return this.call("KV/Put", putRequestMessage, putResponseMessage, request);
+    return this.call(METHODS.put, request);
   }
 
   range(key: string, more: Partial<RangeRequestMessage> = {}, metadata = {}) {
     const request = { key: bytesOf(key), ...more };
-    return this.call("KV/Range", rangeRequestMessage, rangeResponseMessage, request, metadata);
+    return this.call(METHODS.range, request, metadata);
   }
 
   delete(key: string, rangeEnd = "") {
     const request = { key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) };
-    return this.call("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage, request);
+    return this.call(METHODS.deleteRange, request);
   }
 
   compact(revision: number, physical = false) {
     const request = { revision, physical };
-    return this.call("KV/Compact", compactionRequestMessage, compactionResponseMessage, request);
+    return this.call(METHODS.compact, request);
   }
 
   grant(ttl: number, id = "") {
-    return this.call("Lease/LeaseGrant", leaseGrantRequest, leaseGrantResponse, { ttl, id });
+    return this.call(METHODS.leaseGrant, { ttl, id });
   }
 
   timeToLive(id: string, keys = false) {
     const request = { id, keys };
-    return this.call("Lease/LeaseTimeToLive", leaseTimeToLiveRequest, leaseTimeToLiveResponse, request);
+    return this.call(METHODS.leaseTimeToLive, request);
   }
 
   watch(metadata = {}): WatchClient {
-    return new WatchClient(this.open("Watch/Watch", watchRequest, watchResponse, metadata));
+    return new WatchClient(this.open(METHODS.watch, metadata));
   }
 
   keepAlive(metadata = {}) {
-    const method = "Lease/LeaseKeepAlive";
-    return new Stream(this.open(method, leaseKeepAliveRequest, leaseKeepAliveResponse, metadata));
+    return new Stream(this.open(METHODS.leaseKeepAlive, metadata));
   }
 
   close(): void {
     this.client.close();
   }
-}
-
-/** `KV/Put` is short for `/etcdserverpb.KV/Put`. */
-function pathOf(method: string): string {
-  return method.startsWith("/") ? method : `/etcdserverpb.${method}`;
 }
 
 function metadataOf(entries: Readonly<Record<string, string>>): Metadata {

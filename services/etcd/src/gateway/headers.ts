@@ -2,7 +2,7 @@
 
 import { Writer } from "@quorate/kernel";
 
-import { type HeaderMessage } from "../wire/header.ts";
+import { type HeaderMessage } from "../wire/methods.ts";
 import { type EncodedHeader, writeIdentity } from "../wire/kv-responses.ts";
 
 interface Identity {

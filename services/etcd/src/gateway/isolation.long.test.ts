@@ -8,19 +8,19 @@ import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { bytesOf } from "../wire/binary.ts";
-import { putRequestMessage, rangeRequestMessage, txnRequestMessage } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type Member, TestCluster } from "./harness.fixture.ts";
 
 const NO_LEADER = "etcdserver: no leader";
 const SOON = { "grpc-timeout": "3S" };
 const key = bytesOf("key");
-const range = rangeRequestMessage.create({ key, serializable: true });
+const range = METHODS.range.request.create({ key, serializable: true });
 const REQUESTS = {
   LeaseKeepAlive: new Uint8Array(),
-  Put: putRequestMessage.toBytes(putRequestMessage.create({ key })),
-  Range: rangeRequestMessage.toBytes(range),
-  Txn: txnRequestMessage.toBytes(
-    txnRequestMessage.create({ success: [{ request: { type: "requestRange", value: range } }] }),
+  Put: METHODS.put.request.toBytes(METHODS.put.request.create({ key })),
+  Range: METHODS.range.request.toBytes(range),
+  Txn: METHODS.txn.request.toBytes(
+    METHODS.txn.request.create({ success: [{ request: { type: "requestRange", value: range } }] }),
   ),
 };
 

@@ -5,21 +5,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ValueLost } from "@quorate/consensus";
 
 import { Keyspace } from "../state/keyspace.ts";
-import {
-  bytesOf,
-  compareMessage,
-  deleteRangeRequestMessage,
-  deleteRangeResponseMessage,
-  hashKvRequest,
-  hashKvResponse,
-  putRequestMessage,
-  putResponseMessage,
-  rangeRequestMessage,
-  rangeResponseMessage,
-  type RequestOpMessage,
-  txnRequestMessage,
-  txnResponseMessage,
-} from "../wire/index.ts";
+import { bytesOf } from "../wire/index.ts";
+import { compareMessage, METHODS, type RequestOpMessage } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 let cluster: TestCluster;
@@ -39,7 +26,7 @@ function text(bytes: Uint8Array | undefined): string {
 }
 
 function putOp(key: string, value: string): RequestOpMessage {
-  const put = putRequestMessage.create({ key: bytesOf(key), value: Buffer.from(value) });
+  const put = METHODS.put.request.create({ key: bytesOf(key), value: Buffer.from(value) });
   return { request: { type: "requestPut", value: put } };
 }
 
@@ -67,8 +54,8 @@ test("a transaction has one revision and a response for each operation", async (
     target: 2,
     targetUnion: { type: "modRevision", value: header!.revision },
   });
-  const read = rangeRequestMessage.create({ key: bytesOf("t") });
-  const response = await follower.call("KV/Txn", txnRequestMessage, txnResponseMessage, {
+  const read = METHODS.range.request.create({ key: bytesOf("t") });
+  const response = await follower.call(METHODS.txn, {
     compare: [condition],
     success: [putOp("t", "2"), { request: { type: "requestRange", value: read } }, putOp("u", "3")],
   });
@@ -91,18 +78,12 @@ test("errors have etcd's codes and messages", async () => {
     [() => leader.range("a", { revision: 1e9 }), 11, "etcdserver: mvcc: required revision is a future revision"],
     [() => leader.compact(1e9), 11, "etcdserver: mvcc: required revision is a future revision"],
     [
-      () =>
-        leader.call("KV/Txn", txnRequestMessage, txnResponseMessage, {
-          success: [putOp("twice", "1"), putOp("twice", "2")],
-        }),
+      () => leader.call(METHODS.txn, { success: [putOp("twice", "1"), putOp("twice", "2")] }),
       3,
       "etcdserver: duplicate key given in txn request",
     ],
     [
-      () =>
-        leader.call("KV/Txn", txnRequestMessage, txnResponseMessage, {
-          success: Array.from({ length: 129 }, (_, i) => putOp(`k${i}`, "")),
-        }),
+      () => leader.call(METHODS.txn, { success: Array.from({ length: 129 }, (_, i) => putOp(`k${i}`, "")) }),
       3,
       "etcdserver: too many operations in txn request",
     ],
@@ -118,7 +99,7 @@ test("compacted history can be neither read nor compacted again", async () => {
   await assert.rejects(leader.range("old", { revision: header!.revision - 1 }), compacted);
   await assert.rejects(leader.compact(header!.revision), compacted);
   const hash = { revision: header!.revision - 1 };
-  await assert.rejects(leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, hash), compacted);
+  await assert.rejects(leader.call(METHODS.hashKV, hash), compacted);
   const read = await leader.range("old", { revision: header!.revision });
   assert.equal(text(read.kvs[0]?.value), "2");
 });
@@ -139,20 +120,20 @@ test("a request over the limit gets an error, and one over gRPC's limit is not r
 });
 
 test("unknown methods and services are unimplemented, with gRPC's messages", async () => {
-  const ask = (method: string) => leader.call(method, deleteRangeRequestMessage, deleteRangeResponseMessage, {});
+  const ask = (method: string) => leader.call({ ...METHODS.deleteRange, path: `/etcdserverpb.${method}` }, {});
   await assert.rejects(ask("KV/Nope"), { code: 12, details: "unknown method Nope for service etcdserverpb.KV" });
   await assert.rejects(ask("Nothing/Ask"), { code: 12, details: "unknown service etcdserverpb.Nothing" });
 });
 
 test("an unknown method is unimplemented, the code after which clients fall back to an older call", async () => {
   const request = { key: bytesOf("a") };
-  const asked = leader.call("KV/Missing", rangeRequestMessage, rangeResponseMessage, request);
+  const asked = leader.call({ ...METHODS.range, path: "/etcdserverpb.KV/Missing" }, request);
   await assert.rejects(asked, { code: 12 });
 });
 
 test("malformed requests are internal errors", async () => {
-  const broken = { ...putRequestMessage, toBytes: () => Buffer.of(0x0a, 0x7f) };
-  await assert.rejects(leader.call("KV/Put", broken, putResponseMessage, {}), {
+  const broken = { ...METHODS.put.request, toBytes: () => Buffer.of(0x0a, 0x7f) };
+  await assert.rejects(leader.call({ ...METHODS.put, request: broken }, {}), {
     code: 13,
     details: /^grpc: error unmarshalling request: /,
   });

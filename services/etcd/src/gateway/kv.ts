@@ -15,7 +15,7 @@ import { requestCommand } from "../state/commands.ts";
 import { FAILURES } from "../state/errors.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
-import { compactionResponseMessage } from "../wire/kv-messages.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type Need } from "./auth/callers.ts";
 import { type Capacity } from "./capacity.ts";
@@ -116,7 +116,7 @@ export class KvService {
     this.calls.execute(call, requestCommand("compact", message), (result) => {
       if (result.type !== "compact") return;
       const header = this.headers.at(result.revision);
-      const respond = (): void => call.respond(compactionResponseMessage.toBytes({ header }));
+      const respond = (): void => call.respond(METHODS.compact.response.toBytes({ header }));
       if (physical) respondAfter(call, swept(call, this.store, false), respond);
       else respond();
     });

@@ -6,26 +6,16 @@ import http2 from "node:http2";
 import { test, type TestContext } from "node:test";
 
 import { Slices, type Work } from "@quorate/consensus";
-import { type MessageCodec, toJson } from "@quorate/grpc";
+import { jsonOfBinary } from "@quorate/grpc";
 import { until } from "@quorate/testkit/wait";
 
 import { TAG } from "../state/commands.ts";
 import { op, txn, txnBytes, versionIs } from "../state/requests.fixture.ts";
 import type { EtcdResult } from "../state/results.ts";
-import {
-  binaryOf,
-  bytesOf,
-  deleteRangeRequestMessage,
-  deleteRangeResponseMessage,
-  rangeRequestMessage,
-  rangeResponseMessage,
-  txnRequestMessage,
-  txnResponseMessage,
-  watchResponse,
-} from "../wire/index.ts";
+import { binaryOf, bytesOf } from "../wire/index.ts";
+import { type EtcdMethod, METHODS } from "../wire/methods.ts";
 import type { TxnRequest } from "../wire/kv.ts";
 import { TestCluster } from "./harness.fixture.ts";
-import { ETCD_NAMES } from "./json/json-methods.ts";
 
 const ALL = { key: bytesOf("k"), rangeEnd: bytesOf("l") };
 const ALL_JSON = { key: btoa("k"), range_end: btoa("l") };
@@ -50,8 +40,8 @@ async function filled(t: TestContext, count: number, valueBytes: number) {
   const post = (path: string, body: object, signal?: AbortSignal) =>
     fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body), signal: signal ?? null });
   const transact = (request: Partial<TxnRequest>) => {
-    const message = txnRequestMessage.decode(txnBytes(request));
-    return client.call("KV/Txn", txnRequestMessage, txnResponseMessage, message);
+    const message = METHODS.txn.request.decode(txnBytes(request));
+    return client.call(METHODS.txn, message);
   };
   return { ...member, client, url, post, transact };
 }
@@ -64,8 +54,8 @@ function assertPairs(kvs: readonly { key: Uint8Array; value: Uint8Array }[], cou
   }
 }
 
-function jsonOf<T extends object>(codec: MessageCodec<T>, message: T): string {
-  return JSON.stringify(toJson(codec, message, ETCD_NAMES));
+function jsonOf<Request, Response>({ schema, response }: EtcdMethod<Request, Response>, message: Response): string {
+  return JSON.stringify(jsonOfBinary(schema.output, response.toBytes(message)));
 }
 
 test("a range of 140 MB waits for its client, and is complete although its keys are deleted and compacted", async (t) => {
@@ -76,7 +66,7 @@ test("a range of 140 MB waits for its client, and is complete although its keys 
   session.setLocalWindowSize(1 << 20);
   const headers = { ":method": "POST", "content-type": "application/grpc" };
   const call = session.request({ ...headers, ":path": "/etcdserverpb.KV/Range" });
-  const request = rangeRequestMessage.toBytes(rangeRequestMessage.create(ALL));
+  const request = METHODS.range.request.toBytes(METHODS.range.request.create(ALL));
   call.end(Buffer.concat([Buffer.of(0, 0, 0, 0, request.length), request]));
   await once(call, "response");
   await client.delete("k", "l");
@@ -86,7 +76,7 @@ test("a range of 140 MB waits for its client, and is complete although its keys 
   assert.ok(server.traffic.sent < 5_000_000, `${server.traffic.sent} bytes were encoded`);
   const body = Buffer.concat((await call.toArray()) as Buffer[]);
   assert.equal(body.readUInt32BE(1), body.length - 5);
-  assertPairs(rangeResponseMessage.decode(body, 5).kvs, 140);
+  assertPairs(METHODS.range.response.decode(body.subarray(5)).kvs, 140);
   await until("the history is removed", () => store.sizes().total < 5_000_000);
 });
 
@@ -94,14 +84,14 @@ test("ranges, transactions and deletions of 9,000 values are the same over gRPC 
   const { client, post, transact } = await filled(t, 9000, 800);
   const range = await client.range("k", ALL);
   assertPairs(range.kvs, 9000);
-  assert.equal(await (await post("kv/range", ALL_JSON)).text(), jsonOf(rangeResponseMessage, range));
+  assert.equal(await (await post("kv/range", ALL_JSON)).text(), jsonOf(METHODS.range, range));
 
   const list = op.range("k", { rangeEnd: "l" });
   const inner = { type: "txn", txn: { compare: [], success: [list], failure: [] } } as const;
   const read = await transact({ success: [list, op.range("missing"), inner] });
   const requests = [{ request_range: ALL_JSON }, { request_range: { key: btoa("missing") } }];
   const success = [...requests, { request_txn: { success: [requests[0]] } }];
-  assert.equal(await (await post("kv/txn", { success })).text(), jsonOf(txnResponseMessage, read));
+  assert.equal(await (await post("kv/txn", { success })).text(), jsonOf(METHODS.txn, read));
   const [, written] = (await transact({ success: [op.put("a"), list] })).responses;
   assert.ok(written?.response?.type === "responseRange");
   assertPairs(written.response.value.kvs, 9000);
@@ -115,10 +105,9 @@ test("ranges, transactions and deletions of 9,000 values are the same over gRPC 
   assert.equal(lease.keys.length, 9000);
 
   const half = { key: bytesOf("k"), rangeEnd: bytesOf(keyOf(4500)), prevKv: true };
-  const codecs = [deleteRangeRequestMessage, deleteRangeResponseMessage] as const;
-  assertPairs((await client.call("KV/DeleteRange", ...codecs, half)).prevKvs, 4500);
+  assertPairs((await client.call(METHODS.deleteRange, half)).prevKvs, 4500);
   const rest = await post("kv/deleterange", { ...ALL_JSON, prev_kv: true });
-  const { kvs } = JSON.parse(jsonOf(rangeResponseMessage, range)) as { kvs: [] };
+  const { kvs } = JSON.parse(jsonOf(METHODS.range, range)) as { kvs: [] };
   assert.deepEqual(((await rest.json()) as { prev_kvs: [] }).prev_kvs, kvs.slice(4500));
 });
 
@@ -170,7 +159,7 @@ test("a large deletion is one response of a watch, or its fragments, and later r
     text += chunk;
     if (chunk.includes(btoa("later"))) break;
   }
-  assert.equal(text.split("\n")[1], `{"result":${jsonOf(watchResponse, whole[0]!)}}`);
+  assert.equal(text.split("\n")[1], `{"result":${jsonOf(METHODS.watch, whole[0]!)}}`);
 });
 
 test("leases are granted and renewed during a deletion, and a snapshot waits for its end", async (t) => {

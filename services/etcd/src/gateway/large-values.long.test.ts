@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { compactionRequestMessage, compactionResponseMessage, emptyMessage, statusResponse } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { TestCluster } from "./harness.fixture.ts";
 
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
@@ -16,7 +16,7 @@ test("large values count only for the quota of the whole state, and keys also fo
   await assert.rejects(async () => {
     for (let i = 0; i < 12; i++) await client.put(`${i}`.padEnd(100_000), "");
   }, NO_SPACE);
-  const status = await client.call("Maintenance/Status", emptyMessage, statusResponse, {});
+  const status = await client.call(METHODS.status, {});
   assert.match(status.errors.join(), /NOSPACE/);
   assert.ok(status.dbSizeInUse > 3_000_000 && status.dbSizeInUse < 8 * MIB && status.dbSize >= status.dbSizeInUse);
 });
@@ -30,9 +30,7 @@ test("a physical compaction waits for a snapshot, for longer than other requests
   await client.put("key", "x".repeat(100_000));
   const { revision } = (await client.put("key", "small")).header!;
   const database = member.store.database();
-  const compacted = client
-    .call("KV/Compact", compactionRequestMessage, compactionResponseMessage, { revision, physical: true })
-    .then(() => member.store.values.count);
+  const compacted = client.call(METHODS.compact, { revision, physical: true }).then(() => member.store.values.count);
   await pause(1.3 * requestTimeoutMs);
   database.close();
   assert.equal(await compacted, 0);

@@ -5,14 +5,8 @@ import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import {
-  bytesOf,
-  emptyMessage,
-  leaseKeepAliveRequest,
-  leaseLeasesResponse,
-  leaseRevokeRequest,
-  leaseRevokeResponse,
-} from "../wire/index.ts";
+import { bytesOf } from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 let cluster: TestCluster;
@@ -51,7 +45,7 @@ test("errors have etcd's codes and messages", async () => {
   await assert.rejects(leader.grant(9_000_000_001), { code: 11, details: "etcdserver: too large lease TTL" });
   assert.equal((await leader.grant(9_000_000_000)).ttl, 9_000_000_000);
   for (const id of ["", "404"]) {
-    await assert.rejects(leader.call("Lease/LeaseRevoke", leaseRevokeRequest, leaseRevokeResponse, { id }), {
+    await assert.rejects(leader.call(METHODS.leaseRevoke, { id }), {
       code: 5,
       details: "etcdserver: requested lease not found",
     });
@@ -71,7 +65,7 @@ test("revoking a lease deletes its keys in one revision", async () => {
   const watch = follower.watch();
   watch.create("r/", { rangeEnd: bytesOf("r0") });
   const { header } = await watch.response();
-  await leader.call("Lease/LeaseRevoke", leaseRevokeRequest, leaseRevokeResponse, { id });
+  await leader.call(METHODS.leaseRevoke, { id });
   const at = header!.revision + 1;
   assert.deepEqual(await watch.events(2), [`0 delete r/a@${at}`, `0 delete r/b@${at}`]);
   watch.cancel();
@@ -93,7 +87,7 @@ test("leases are listed by their remaining time", async () => {
   ] as const) {
     await leader.grant(ttl, id);
   }
-  const { leases } = await follower.call("Lease/LeaseLeases", emptyMessage, leaseLeasesResponse, {});
+  const { leases } = await follower.call(METHODS.leaseLeases, {});
   const ours = leases.map(({ id }) => id).filter((id) => ["111", "222", "333"].includes(id));
   assert.deepEqual(ours, ["222", "333", "111"]);
 });
@@ -126,7 +120,7 @@ test("thousands of renewals on one stream are all answered", async (t) => {
   t.after(() => session.destroy());
   const headers = { ":method": "POST", ":path": "/etcdserverpb.Lease/LeaseKeepAlive" };
   const call = session.request({ ...headers, "content-type": "application/grpc", te: "trailers" });
-  const renewal = leaseKeepAliveRequest.toBytes({ id });
+  const renewal = METHODS.leaseKeepAlive.request.toBytes({ id });
   const frame = Uint8Array.of(0, 0, 0, 0, renewal.length, ...renewal);
   call.end(Buffer.concat(Array.from({ length: 5000 }, () => frame)));
   const [frames, [trailers]] = await Promise.all([buffer(call), once(call, "trailers")]);

@@ -12,17 +12,7 @@ import { byteOrder } from "../state/leases.ts";
 import { sortInSteps } from "../state/sort.ts";
 import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
-import {
-  leaseGrantRequest,
-  leaseGrantResponse,
-  leaseKeepAliveRequest,
-  leaseKeepAliveResponse,
-  leaseLeasesResponse,
-  leaseRevokeRequest,
-  leaseRevokeResponse,
-  leaseTimeToLiveRequest,
-  leaseTimeToLiveResponse,
-} from "../wire/lease-messages.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type Need } from "./auth/callers.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type Capacity } from "./capacity.ts";
@@ -86,30 +76,30 @@ export class LeaseService {
   }
 
   private grant(call: ServerCall, message: Buffer): void {
-    const { ttl, id } = leaseGrantRequest.decode(message);
+    const { ttl, id } = METHODS.leaseGrant.request.decode(message);
     const refused = checkLeaseTtl(ttl);
     if (refused !== undefined) return fail(call, refused);
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     // The minimum TTL and the random id are filled in before the command is replicated, so that all members apply the
     // same values.
     const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? this.newLeaseId() : id };
-    const command = requestCommand("leaseGrant", leaseGrantRequest.toBytes(request));
+    const command = requestCommand("leaseGrant", METHODS.leaseGrant.request.toBytes(request));
     this.calls.execute(call, command, (result) => {
       if (result.type !== "leaseGrant") return;
       const header = this.headers.at(result.revision);
       const { id: granted, ttl: seconds } = result;
-      const response = leaseGrantResponse.create({ header, id: granted, ttl: seconds });
-      call.respond(leaseGrantResponse.toBytes(response));
+      const response = METHODS.leaseGrant.response.create({ header, id: granted, ttl: seconds });
+      call.respond(METHODS.leaseGrant.response.toBytes(response));
     });
   }
 
   private revoke(call: ServerCall, message: Buffer): void {
     // Decode the request only to validate it, so that a malformed one is never replicated.
-    leaseRevokeRequest.decode(message);
+    METHODS.leaseRevoke.request.decode(message);
     this.calls.execute(call, requestCommand("leaseRevoke", message), (result) => {
       if (result.type !== "leaseRevoke") return;
       const header = this.headers.at(result.revision);
-      call.respond(leaseRevokeResponse.toBytes({ header }));
+      call.respond(METHODS.leaseRevoke.response.toBytes({ header }));
     });
   }
 
@@ -129,13 +119,13 @@ export class LeaseService {
     call.onDrain = pace;
     const onRenewed = (id: string, revision: number, ttl: number): void => {
       const response = { header: this.headers.at(revision), id, ttl };
-      call.send(leaseKeepAliveResponse.toBytes(response));
+      call.send(METHODS.leaseKeepAlive.response.toBytes(response));
       if (--waiting === 0 && ended) call.finish(Status.ok);
       else pace();
     };
     return {
       onMessage: (message) => {
-        const { id } = leaseKeepAliveRequest.decode(message);
+        const { id } = METHODS.leaseKeepAlive.request.decode(message);
         waiting++;
         pace();
         inBatch(() => {
@@ -153,18 +143,18 @@ export class LeaseService {
   }
 
   private timeToLive(call: ServerCall, message: Buffer): void {
-    const { id, keys: wantsKeys } = leaseTimeToLiveRequest.decode(message);
+    const { id, keys: wantsKeys } = METHODS.leaseTimeToLive.request.decode(message);
     const need: Need = (access) => (wantsKeys ? access.readLease(id) : access.known());
     this.calls.whenReadable(call, need, () => {
       const header = this.headers.at(this.store.revision);
       const lease = this.store.lease(id);
       if (lease === undefined) {
         const response = { header, id, ttl: -1, grantedTtl: 0, keys: [] };
-        return call.respond(leaseTimeToLiveResponse.toBytes(response));
+        return call.respond(METHODS.leaseTimeToLive.response.toBytes(response));
       }
       // Round down, because some time has always passed: a new lease of 30 s reports 29, as in etcd.
       const ttl = Math.max(0, Math.ceil(this.expiry.remainingMs(lease) / 1000) - 1);
-      const codec = leaseTimeToLiveResponse;
+      const codec = METHODS.leaseTimeToLive.response;
       this.respondWithList(call, {
         head: codec.toBytes(codec.create({ header, id, ttl, grantedTtl: lease.ttl })),
         items: wantsKeys ? this.store.leaseKeys(id) : [],
@@ -184,7 +174,7 @@ export class LeaseService {
     };
     this.calls.whenReadable(call, need, () => {
       const header = this.headers.at(this.store.revision);
-      const codec = leaseLeasesResponse;
+      const codec = METHODS.leaseLeases.response;
       this.respondWithList(call, {
         head: codec.toBytes(codec.create({ header })),
         items: this.store.leases().map((it) => ({ id: it.id, left: this.expiry.remainingMs(it) })),

@@ -14,19 +14,7 @@ import { alarmCommand } from "../state/commands.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "../version.ts";
-import {
-  type AlarmMember,
-  alarmRequest,
-  alarmResponse,
-  defragmentResponse,
-  downgradeRequest,
-  hashKvRequest,
-  hashKvResponse,
-  hashResponse,
-  moveLeaderRequest,
-  moveLeaderResponse,
-  statusResponse,
-} from "../wire/maintenance-messages.ts";
+import { type AlarmMember, METHODS } from "../wire/methods.ts";
 import { needsRoot } from "./auth/callers.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type Capacity } from "./capacity.ts";
@@ -77,12 +65,12 @@ export class MaintenanceService {
     operations.unary(path("Defragment"), (call) => {
       const work = swept(call, this.store, true).then(() => (call.done ? undefined : this.group.defragment()));
       respondAfter(call, work, () => {
-        call.respond(defragmentResponse.toBytes({ header: this.header() }));
+        call.respond(METHODS.defragment.response.toBytes({ header: this.header() }));
       });
     });
     operations.unary(path("Hash"), (call) => {
       const hash = this.store.digest() % 2 ** 32;
-      call.respond(hashResponse.toBytes({ header: this.header(), hash }));
+      call.respond(METHODS.hash.response.toBytes({ header: this.header(), hash }));
     });
     operations.unary(path("Snapshot"), (call) => void this.snapshot(call));
     operations.unary(path("HashKV"), (call, message) => this.hashKv(call, message));
@@ -97,7 +85,7 @@ export class MaintenanceService {
   private status(call: ServerCall): void {
     const { role, term, leader, commitIndex, appliedIndex } = this.group.status();
     const { total } = this.store.sizes();
-    const response = statusResponse.create({
+    const response = METHODS.status.response.create({
       header: this.header(),
       version: ETCD_VERSION,
       storageVersion: CLUSTER_VERSION,
@@ -113,7 +101,7 @@ export class MaintenanceService {
       errors: this.errors(leader !== undefined),
       isLearner: role === "learner",
     });
-    call.respond(statusResponse.toBytes(response));
+    call.respond(METHODS.status.response.toBytes(response));
   }
 
   private errors(hasLeader: boolean): readonly string[] {
@@ -138,9 +126,9 @@ export class MaintenanceService {
   }
 
   private alarm(call: ServerCall, message: Buffer, operations: Operations): void {
-    const { action, memberId: member, alarm: kind } = alarmRequest.decode(message);
+    const { action, memberId: member, alarm: kind } = METHODS.alarm.request.decode(message);
     const respond = (alarms: readonly AlarmMember[]): void => {
-      call.respond(alarmResponse.toBytes({ header: this.header(), alarms }));
+      call.respond(METHODS.alarm.response.toBytes({ header: this.header(), alarms }));
     };
     if (action === ALARM_GET) {
       // Read linearizably, so that the list has every alarm raised before. etcd achieves this by sending the request
@@ -170,7 +158,7 @@ export class MaintenanceService {
   }
 
   private hashKv(call: ServerCall, message: Buffer): void {
-    const steps = this.store.hashInSteps(hashKvRequest.decode(message).revision);
+    const steps = this.store.hashInSteps(METHODS.hashKV.request.decode(message).revision);
     respondAfter(
       call,
       inSteps(steps, () => !call.done),
@@ -179,13 +167,13 @@ export class MaintenanceService {
         if (result.type === "error") return fail(call, result);
         const { hash, compactRevision, hashRevision, revision } = result;
         const header = this.headers.at(revision);
-        call.respond(hashKvResponse.toBytes({ header, hash, compactRevision, hashRevision }));
+        call.respond(METHODS.hashKV.response.toBytes({ header, hash, compactRevision, hashRevision }));
       },
     );
   }
 
   private moveLeader(call: ServerCall, message: Buffer): void {
-    const { targetId } = moveLeaderRequest.decode(message);
+    const { targetId } = METHODS.moveLeader.request.decode(message);
     const target = this.memberList.members.find(({ id }) => id === targetId);
     if (!this.group.isLeader) {
       return call.finish(Status.failedPrecondition, "etcdserver: not leader");
@@ -195,7 +183,7 @@ export class MaintenanceService {
     }
     const moved = this.group.transfer(target.node).then((leader) => leader === target.node);
     const answer = (): void => {
-      call.respond(moveLeaderResponse.toBytes({ header: this.header() }));
+      call.respond(METHODS.moveLeader.response.toBytes({ header: this.header() }));
     };
     this.calls.follow(call, moved, (done) => {
       if (done) answer();
@@ -206,7 +194,7 @@ export class MaintenanceService {
 
 /** Rejects every downgrade request. No earlier version of etcd's API is served, so there is no valid target. */
 function downgrade(call: ServerCall, message: Buffer): void {
-  const { action, version } = downgradeRequest.decode(message);
+  const { action, version } = METHODS.downgrade.request.decode(message);
   if (action === DOWNGRADE_CANCEL) {
     return call.finish(Status.failedPrecondition, "etcdserver: no inflight downgrade job");
   }

@@ -2,13 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
 import { bytesOf } from "../wire/binary.ts";
-import {
-  type RangeRequestMessage,
-  rangeRequestMessage,
-  type RangeResponseMessage,
-  rangeResponseMessage,
-  rangeStreamResponse,
-} from "../wire/index.ts";
+import { METHODS, type RangeRequestMessage, type RangeResponseMessage } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 const KEYS = 600;
@@ -27,8 +21,8 @@ before(async () => {
 after(() => cluster.close());
 
 async function* chunksOf(request: Partial<RangeRequestMessage>): AsyncGenerator<RangeResponseMessage> {
-  const call = client.open("KV/RangeStream", rangeRequestMessage, rangeStreamResponse);
-  call.end(rangeRequestMessage.create({ ...ALL, ...request }));
+  const call = client.open(METHODS.rangeStream);
+  call.end(METHODS.range.request.create({ ...ALL, ...request }));
   for await (const { rangeResponse } of call) yield rangeResponse;
 }
 
@@ -44,7 +38,7 @@ function merged(chunks: readonly RangeResponseMessage[]): RangeResponseMessage {
 
 test("a large range arrives in small messages, and only the last has the header and the count", async () => {
   const chunks = await stream({});
-  assert.ok(chunks.every((chunk) => rangeResponseMessage.toBytes(chunk).length < 1 << 20));
+  assert.ok(chunks.every((chunk) => METHODS.range.response.toBytes(chunk).length < 1 << 20));
   assert.ok(chunks.slice(0, -1).every(({ header, count }) => header === undefined && count === 0));
   assert.equal(merged(chunks).kvs.length, KEYS);
   assert.equal(merged(chunks).count, KEYS);

@@ -5,47 +5,61 @@ import { test } from "node:test";
 
 import { credentials, loadPackageDefinition, type ServiceClientConstructor } from "@grpc/grpc-js";
 import { loadFileDescriptorSetFromBuffer } from "@grpc/proto-loader";
-import { bytes, message, type MessageCodec, nested, repeated, string } from "@quorate/grpc";
+import { GrpcConnection } from "@quorate/grpc/client";
+import { Writer } from "@quorate/kernel";
+import type { Address } from "@quorate/net";
 
-import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
+import { ProtoReader, writeBytes, writeKey } from "../wire/proto.ts";
+import { TestCluster } from "./harness.fixture.ts";
 
-interface Question {
-  readonly fileContainingSymbol: string;
-  readonly listServices: string;
+// The tags of two fields of a ServerReflectionRequest. The test encodes by hand, so that it does not share our schema.
+const [FILE_CONTAINING_SYMBOL, LIST_SERVICES] = [0x22, 0x3a];
+
+/** Returns the contents of a message's fields with this tag. */
+function fieldsOf(message: Uint8Array, wanted: number): Uint8Array[] {
+  const reader = new ProtoReader(message, 0, message.length);
+  const found = [];
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === wanted) found.push(reader.view());
+    else reader.skip(tag);
+  }
+  return found;
 }
-const question: MessageCodec<Question> = message("Question", {
-  fileContainingSymbol: string(4),
-  listServices: string(7),
-});
-const files = message("Files", { file: repeated(bytes(1)) });
-const names = message("Names", { service: repeated(nested(1, message("Name", { name: string(1) }))) });
-const answer = message("Answer", { files: nested(4, files), names: nested(6, names) });
 
-async function ask(client: EtcdClient, version: string, request: Partial<Question>) {
+/** Asks one question, and returns the items of the answer, which is the response's field with the tag `answer`. */
+async function ask({ host, port }: Address, version: string, question: number, text: string, answer: number) {
+  const connection = await GrpcConnection.open(`${host}:${port}`, { timeoutMs: 10_000 });
   const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
-  const call = client.open(path, question, answer);
-  call.write(question.create(request));
-  const response = await new Promise<ReturnType<typeof answer.decode>>((resolve, reject) => {
-    call.on("data", resolve);
-    call.on("error", reject);
-  });
-  call.end();
-  return response;
+  const same = (bytes: Uint8Array) => bytes;
+  const stream = connection.stream({ path, request: { toBytes: same }, response: { decode: same } }, {});
+  const request = new Writer();
+  writeKey(request, question, text);
+  stream.send(request.view());
+  try {
+    for await (const response of stream.responses) return fieldsOf(fieldsOf(response, answer)[0]!, 0x0a);
+    throw new Error("the call has ended without an answer");
+  } finally {
+    connection.close();
+  }
 }
 
 test("a client without .proto files can call the methods that reflection describes", async () => {
   const cluster = await TestCluster.start(["n1"]);
   try {
     const member = await cluster.leader();
-    const own = cluster.client(member);
-    const listed = await ask(own, "v1alpha", { listServices: "*" });
-    const services = listed.names?.service.map(({ name }) => name);
+    const listed = await ask(member.address, "v1alpha", LIST_SERVICES, "*", 0x32);
+    const services = listed.map((service) => Buffer.from(fieldsOf(service, 0x0a)[0]!).toString());
     for (const service of ["KV", "Watch", "Lease", "Auth", "Maintenance", "Cluster"]) {
-      assert.ok(services?.includes(`etcdserverpb.${service}`), service);
+      assert.ok(services.includes(`etcdserverpb.${service}`), service);
     }
-    assert.ok(services?.includes("grpc.health.v1.Health"));
-    const found = await ask(own, "v1", { fileContainingSymbol: "etcdserverpb.KV.Txn" });
-    const types = loadFileDescriptorSetFromBuffer(files.toBytes(found.files!), { longs: Number });
+    assert.ok(services.includes("grpc.health.v1.Health"));
+    const descriptors = new Writer();
+    for (const symbol of ["etcdserverpb.KV.Txn", "etcdserverpb.Maintenance"]) {
+      const files = await ask(member.address, "v1", FILE_CONTAINING_SYMBOL, symbol, 0x22);
+      // Both answers include header.proto, which the loader must see only once.
+      for (const file of symbol.endsWith("Txn") ? files : files.slice(0, 1)) writeBytes(descriptors, 0x0a, file);
+    }
+    const types = loadFileDescriptorSetFromBuffer(Buffer.from(descriptors.view()), { longs: Number });
     const { etcdserverpb } = loadPackageDefinition(types) as unknown as {
       readonly etcdserverpb: Record<string, ServiceClientConstructor>;
     };

@@ -2,24 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import {
-  alarmRequest,
-  alarmResponse,
-  authenticateRequest,
-  authenticateResponse,
-  defragmentResponse,
-  downgradeRequest,
-  downgradeResponse,
-  emptyMessage,
-  hashKvRequest,
-  hashKvResponse,
-  hashResponse,
-  memberListRequest,
-  memberListResponse,
-  moveLeaderRequest,
-  moveLeaderResponse,
-  statusResponse,
-} from "../wire/index.ts";
+import { METHODS } from "../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 let cluster: TestCluster;
@@ -36,11 +19,11 @@ after(() => cluster.close());
 
 function members(client: EtcdClient, linearizable = false) {
   const request = { linearizable };
-  return client.call("Cluster/MemberList", memberListRequest, memberListResponse, request);
+  return client.call(METHODS.memberList, request);
 }
 
 function status(client: EtcdClient) {
-  return client.call("Maintenance/Status", emptyMessage, statusResponse, {});
+  return client.call(METHODS.status, {});
 }
 
 test("every member lists all members with the same ids, ordered by id", async () => {
@@ -68,11 +51,11 @@ test("status reports the leader and the sizes", async () => {
 
 test("members that have applied the same commands have the same hash", async () => {
   await follower.range("s");
-  const ask = (client: EtcdClient) => client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {});
+  const ask = (client: EtcdClient) => client.call(METHODS.hashKV, {});
   const [one, other] = [await ask(leader), await ask(follower)];
   assert.equal(one.hash, other.hash);
   const future = { revision: 1e9 };
-  await assert.rejects(leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, future), {
+  await assert.rejects(leader.call(METHODS.hashKV, future), {
     code: 11,
     details: "etcdserver: mvcc: required revision is a future revision",
   });
@@ -82,7 +65,7 @@ test("an alarm that is raised holds on all members until it is disarmed", async 
   const [noSpace, corrupt] = [1, 2];
   const memberId = "7f";
   const ask = (client: EtcdClient, action: number, alarm = 0) =>
-    client.call("Maintenance/Alarm", alarmRequest, alarmResponse, { action, alarm, memberId });
+    client.call(METHODS.alarm, { action, alarm, memberId });
   const refusals = [
     [noSpace, () => follower.put("a", "1"), "mvcc: database space exceeded", "NOSPACE"],
     [corrupt, () => follower.range("a"), "corrupt cluster", "CORRUPT"],
@@ -107,11 +90,11 @@ test("an alarm that is raised holds on all members until it is disarmed", async 
 
 test("the whole store has a hash, and there is no version to downgrade to", async () => {
   await members(follower, true);
-  const hash = (client: EtcdClient) => client.call("Maintenance/Hash", emptyMessage, hashResponse, {});
+  const hash = (client: EtcdClient) => client.call(METHODS.hash, {});
   assert.equal((await hash(leader)).hash, (await hash(follower)).hash);
   const downgrade = (action: number, version: string) => {
     const request = { action, version };
-    return leader.call("Maintenance/Downgrade", downgradeRequest, downgradeResponse, request);
+    return leader.call(METHODS.downgrade, request);
   };
   const cases = [
     [0, "3.4.0", "invalid downgrade target version"],
@@ -125,13 +108,12 @@ test("the whole store has a hash, and there is no version to downgrade to", asyn
 });
 
 test("defragmentation succeeds without doing anything", async () => {
-  const response = await leader.call("Maintenance/Defragment", emptyMessage, defragmentResponse, {});
+  const response = await leader.call(METHODS.defragment, {});
   assert.ok(response.header!.revision > 0);
 });
 
 test("only the leader can transfer leadership, and only to a member", async () => {
-  const move = (client: EtcdClient, targetId: string) =>
-    client.call("Maintenance/MoveLeader", moveLeaderRequest, moveLeaderResponse, { targetId });
+  const move = (client: EtcdClient, targetId: string) => client.call(METHODS.moveLeader, { targetId });
   const [{ leader: before }, target] = [await status(leader), await status(follower)];
   const targetId = target.header!.memberId;
   await assert.rejects(move(follower, targetId), { code: 9, details: "etcdserver: not leader" });
@@ -149,7 +131,7 @@ test("only the leader can transfer leadership, and only to a member", async () =
 test("a client with a password learns that authentication is off, and continues without", async () => {
   const client = cluster.client(await cluster.leader());
   const request = { name: "root", password: "secret" };
-  await assert.rejects(client.call("Auth/Authenticate", authenticateRequest, authenticateResponse, request), {
+  await assert.rejects(client.call(METHODS.authenticate, request), {
     code: 9,
     details: "etcdserver: authentication is not enabled",
   });

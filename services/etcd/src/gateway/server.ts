@@ -9,7 +9,7 @@ import {
   GrpcServer,
   type GrpcServerOptions,
   Health,
-  HEALTH_METHODS,
+  HEALTH_SCHEMA,
   HealthService,
   serveReflection,
 } from "@quorate/grpc";
@@ -32,7 +32,7 @@ import { GatewayCore } from "./core.ts";
 import { Headers } from "./headers.ts";
 import { HttpService } from "./http.ts";
 import { JsonGateway } from "./json/json-gateway.ts";
-import { ETCD_METHODS, ETCD_NAMES } from "./json/json-methods.ts";
+import { METHODS } from "../wire/methods.ts";
 import { limitsOf, MESSAGE_OVERHEAD } from "./limits.ts";
 import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics/metrics.ts";
@@ -165,7 +165,8 @@ export class EtcdServer {
       token,
       denials: options.denials ?? {},
     });
-    serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
+    const services = new Set(Object.values(METHODS).map(({ schema }) => schema.parent));
+    serveReflection(this.server, [...services, HEALTH_SCHEMA]);
     this.health = new HealthService(this.server);
     this.stopReportingHealth = reportHealth(this.health, group);
     this.metrics = this.observe(registry, options, counts, memberList);

@@ -10,8 +10,7 @@ import { BACKGROUND_SLICE_MS, type Group, yieldToRequests } from "@quorate/host"
 
 import type { DatabaseWriter } from "../snapshot/etcd-buckets.ts";
 import { isPause, type Pause } from "../state/walk.ts";
-import { snapshotResponse } from "../wire/maintenance-messages.ts";
-import type { HeaderMessage } from "../wire/header.ts";
+import { type HeaderMessage, METHODS } from "../wire/methods.ts";
 import { abort } from "./long-work.ts";
 
 /** Minimum size of one message of the stream, except for the last ones. */
@@ -116,7 +115,7 @@ export class SnapshotStream {
   private send(blob: Uint8Array): void {
     const { header, version } = this;
     const remainingBytes = this.database.size - this.sent;
-    this.call.send(snapshotResponse.toBytes({ header, remainingBytes, blob, version }));
+    this.call.send(METHODS.snapshot.response.toBytes({ header, remainingBytes, blob, version }));
   }
 
   private finish(): void {

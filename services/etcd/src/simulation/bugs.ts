@@ -8,7 +8,7 @@ import type { Bug, GatewayHost } from "@quorate/simulation";
 import type { GatewayCore } from "../gateway/core.ts";
 import { requestCommand, TAG } from "../state/commands.ts";
 import type { EtcdStore } from "../state/store.ts";
-import { txnRequestMessage } from "../wire/kv-messages.ts";
+import { METHODS } from "../wire/methods.ts";
 
 interface PlantedBug extends Bug {
   plant(host: GatewayHost<EtcdStore>, core: GatewayCore): void;
@@ -130,7 +130,7 @@ export const BUGS: readonly PlantedBug[] = [
  */
 function withUnguardedDeletion(command: Uint8Array): Uint8Array {
   if (command[0] !== TAG.txn) return command;
-  const txn = txnRequestMessage.decode(command, 1);
+  const txn = METHODS.txn.request.decode(command.subarray(1));
   if (txn.success[0]?.request?.type !== "requestDeleteRange") return command;
-  return requestCommand("txn", txnRequestMessage.toBytes({ ...txn, compare: [] }));
+  return requestCommand("txn", METHODS.txn.request.toBytes({ ...txn, compare: [] }));
 }

@@ -4,10 +4,10 @@
  */
 
 import { Status } from "@quorate/grpc";
-import type { GrpcMethod } from "@quorate/grpc/client";
 import type { NodeId } from "@quorate/kernel";
 import type { Link } from "@quorate/simulation";
 
+import type { EtcdMethod } from "../wire/methods.ts";
 import type { EtcdRun, Frame } from "./frames.ts";
 
 export interface ClientCall<Request> {
@@ -37,7 +37,7 @@ export class Channel {
 
   /** Begins a call with its first request. */
   call<Request, Response>(
-    method: GrpcMethod<Request, Response>,
+    method: EtcdMethod<Request, Response>,
     request: Partial<Request>,
     onResponse: (response: Response) => void = () => {},
     onError: OnError = () => {},

@@ -1,10 +1,9 @@
 /** Sends reads, writes and transactions without waiting for earlier ones, and compares each response with the model. */
 
-import type { GrpcMethod } from "@quorate/grpc/client";
 import type { NodeId, Random } from "@quorate/kernel";
 
 import { FAILURES } from "../state/errors.ts";
-import { METHODS } from "../wire/methods.ts";
+import { type EtcdMethod, METHODS } from "../wire/methods.ts";
 import type { Channel } from "./channel.ts";
 import type { EtcdRun } from "./frames.ts";
 import type { History } from "./history.ts";
@@ -79,7 +78,7 @@ export class KvClient {
   }
 
   private call<Request, Response extends KvResponse>(
-    method: GrpcMethod<Request, Response>,
+    method: EtcdMethod<Request, Response>,
     request: Request,
     transaction: Transaction,
   ): void {

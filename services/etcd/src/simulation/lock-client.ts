@@ -6,16 +6,12 @@
 import type { Random } from "@quorate/kernel";
 
 import { binaryOf, bytesOf } from "../wire/binary.ts";
-import { lockRequest, type LockResponse, lockResponse, unlockRequest, unlockResponse } from "../wire/lock-messages.ts";
 import { METHODS } from "../wire/methods.ts";
 import type { ClientCall } from "./channel.ts";
 import { LOCK } from "./history.ts";
 import type { ClientParts, KvClient } from "./kv-client.ts";
 import { TTL_SECONDS } from "./lease-checker.ts";
 import { type Pair, pairsText, select } from "./model.ts";
-
-const ACQUIRE = { path: "/v3lockpb.Lock/Lock", request: lockRequest, response: lockResponse };
-const RELEASE = { path: "/v3lockpb.Lock/Unlock", request: unlockRequest, response: unlockResponse };
 
 export class LockClient {
   /**
@@ -53,7 +49,7 @@ export class LockClient {
     const guard = { key: held.key, field: "createRevision", equals: held.createRevision } as const;
     const put = { type: "put", key: "k/0", value: `fenced${op}`, lease: "" } as const;
     if (random.chance(2, 3)) {
-      if (random.chance(1, 2)) channel.call(RELEASE, { key: bytesOf(held.key) });
+      if (random.chance(1, 2)) channel.call(METHODS.unlock, { key: bytesOf(held.key) });
       else channel.call(METHODS.leaseRevoke, { id: this.lease });
       this.forget();
     }
@@ -103,14 +99,14 @@ export class LockClient {
   private acquire(): void {
     this.waiting?.signal("cancel");
     this.waiting = this.parts.channel.call(
-      ACQUIRE,
+      METHODS.lock,
       { name: bytesOf(LOCK), lease: this.lease },
       (response) => this.onAcquired(response),
       () => (this.waiting = undefined),
     );
   }
 
-  private onAcquired({ header, key }: LockResponse): void {
+  private onAcquired({ header, key }: ReturnType<typeof METHODS.lock.response.decode>): void {
     const { run } = this.parts;
     run.mark("locked");
     this.waiting = undefined;

@@ -1,7 +1,7 @@
 /** The sequential specification of keys and transactions. It shares no code with the store. */
 
 import { binaryOf } from "../wire/binary.ts";
-import type { KeyValueMessage } from "../wire/kv-messages.ts";
+import { type KeyValueMessage } from "../wire/methods.ts";
 
 /** A version of a key. A deletion has version 0. */
 export interface Pair extends Omit<KeyValueMessage, "key" | "value"> {

@@ -6,13 +6,11 @@ import { bytesOf, prefixEnd } from "../wire/binary.ts";
 import { COMPARE_TARGET } from "../wire/kv.ts";
 import {
   compareMessage,
-  deleteRangeRequestMessage,
-  putRequestMessage,
-  rangeRequestMessage,
+  METHODS,
   type RequestOpMessage,
   type ResponseOpMessage,
   type TxnRequestMessage,
-} from "../wire/kv-messages.ts";
+} from "../wire/methods.ts";
 import { type Operation, pairOf, type State, type Transaction } from "./model.ts";
 
 export function rangeOf(key: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
@@ -40,12 +38,12 @@ function requestOf(operation: Operation): RequestOpMessage {
   if (operation.type === "put") {
     const { value, lease } = operation;
     const put = { key: range.key, value: bytesOf(padded(value)), lease, prevKv: true };
-    return { request: { type: "requestPut", value: putRequestMessage.create(put) } };
+    return { request: { type: "requestPut", value: METHODS.put.request.create(put) } };
   }
   if (operation.type === "get") {
-    return { request: { type: "requestRange", value: rangeRequestMessage.create(range) } };
+    return { request: { type: "requestRange", value: METHODS.range.request.create(range) } };
   }
-  const value = deleteRangeRequestMessage.create({ ...range, prevKv: true });
+  const value = METHODS.deleteRange.request.create({ ...range, prevKv: true });
   return { request: { type: "requestDeleteRange", value } };
 }
 

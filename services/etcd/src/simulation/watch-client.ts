@@ -6,8 +6,7 @@
 
 import type { Random } from "@quorate/kernel";
 
-import { METHODS } from "../wire/methods.ts";
-import { watchCreateRequest, type WatchRequest, type WatchResponse } from "../wire/watch-messages.ts";
+import { METHODS, watchCreateRequest, type WatchRequest, type WatchResponse } from "../wire/methods.ts";
 import type { ClientCall } from "./channel.ts";
 import type { ClientParts } from "./kv-client.ts";
 import { type Pair, pairOf, pairsText } from "./model.ts";

@@ -1,22 +1,18 @@
 /** Users and roles in etcd's database. */
 
-import { bytes, message, nested, repeated, string } from "@quorate/grpc";
 import { demand } from "@quorate/kernel";
 
 import type { KeyPermission } from "../state/auth/auth-changes.ts";
 import type { AuthState } from "../state/auth/auth-table.ts";
-import { permission, userAddOptions } from "../wire/auth-messages.ts";
 import { binaryOf, bytesOf } from "../wire/binary.ts";
+import { codecOf } from "../wire/codec.ts";
+import { RoleSchema, UserSchema } from "../wire/generated/accounts_pb.ts";
+import type { PermissionMessage } from "../wire/methods.ts";
 import type { BoltReader } from "./bolt-reader.ts";
 import type { BucketRows, Row } from "./bolt-writer.ts";
 
-const userMessage = message("authpb.User", {
-  name: bytes(1),
-  password: bytes(2),
-  roles: repeated(string(3)),
-  options: nested(4, userAddOptions),
-});
-const roleMessage = message("authpb.Role", { name: bytes(1), permissions: repeated(nested(2, permission)) });
+const userMessage = codecOf(UserSchema);
+const roleMessage = codecOf(RoleSchema);
 
 /** The kinds of permission, indexed by `Permission.permType`. */
 const ALLOWS = ["read", "write", "readWrite"] as const;
@@ -40,7 +36,7 @@ export function authBuckets(state: AuthState | undefined): readonly BucketRows[]
   });
   const roleRows = roles.map(({ name, permissions }): Row => {
     const key = Buffer.from(name);
-    return { key, value: roleMessage.toBytes({ name: key, permissions: permissions.map(written) }) };
+    return { key, value: roleMessage.toBytes({ name: key, keyPermission: permissions.map(written) }) };
   });
   return [
     { name: "auth", rows: () => (state === undefined ? [] : settings) },
@@ -53,9 +49,9 @@ function sorted(rows: readonly Row[]): readonly Row[] {
   return rows.toSorted((a, b) => Buffer.compare(a.key, b.key));
 }
 
-function written({ key, rangeEnd, allows }: KeyPermission): ReturnType<typeof permission.create> {
+function written({ key, rangeEnd, allows }: KeyPermission): PermissionMessage {
   const permType = ALLOWS.indexOf(allows);
-  return permission.create({ permType, key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) });
+  return { permType, key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) };
 }
 
 /** Reads the users and roles from a database. Returns undefined if it has none and authentication is disabled. */
@@ -71,8 +67,8 @@ export function readAuth(database: BoltReader, secret: string): AuthState | unde
     return { name: textOf(name), password: hash, roles: roles.toSorted(), since: revision };
   });
   const roles = Array.from(database.rows("authRoles"), ({ value }) => {
-    const { name, permissions } = roleMessage.decode(value);
-    return { name: textOf(name), permissions: permissions.map(permissionOf) };
+    const { name, keyPermission } = roleMessage.decode(value);
+    return { name: textOf(name), permissions: keyPermission.map(permissionOf) };
   });
   const enabled = settings.get(ENABLED)?.[0] === 1;
   if (!enabled && users.length + roles.length === 0) return undefined;
@@ -85,7 +81,7 @@ function revisionIn(value: Uint8Array | undefined): number {
   return Math.max(1, Number(Buffer.from(value).readBigUInt64BE()));
 }
 
-function permissionOf({ permType, key, rangeEnd }: ReturnType<typeof permission.create>): KeyPermission {
+function permissionOf({ permType, key, rangeEnd }: PermissionMessage): KeyPermission {
   const allows = ALLOWS[permType];
   demand(allows !== undefined, "a permission must be read, write or both");
   return { key: binaryOf(key), rangeEnd: binaryOf(rangeEnd), allows };

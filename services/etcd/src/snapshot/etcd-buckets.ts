@@ -6,7 +6,7 @@
  */
 
 import type { Hold, ValueDisk } from "@quorate/consensus";
-import { id64, int64, message, ProtobufError } from "@quorate/grpc";
+import { ProtobufError } from "@quorate/grpc";
 import { demand, MalformedInput, Writer } from "@quorate/kernel";
 
 import { writeRevision, writeStoredPair } from "../state/backend-pairs.ts";
@@ -16,7 +16,9 @@ import type { Lease } from "../state/leases.ts";
 import type { Segment } from "../state/segment.ts";
 import { isPause, type Pause, walk } from "../state/walk.ts";
 import { binaryOf } from "../wire/binary.ts";
-import { keyValueMessage } from "../wire/kv-messages.ts";
+import { codecOf } from "../wire/codec.ts";
+import { LeaseSchema } from "../wire/generated/stored_pb.ts";
+import { keyValueMessage } from "../wire/methods.ts";
 import { authBuckets, readAuth } from "./auth-buckets.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
@@ -25,7 +27,7 @@ import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
 const REVISION_BYTES = 17;
 const TOMBSTONE = "t".charCodeAt(0);
 
-const leaseMessage = message("leasepb.Lease", { id: id64(1), ttl: int64(2), remainingTtl: int64(3) });
+const leaseMessage = codecOf(LeaseSchema);
 
 /** Buckets that etcd creates, and that are empty here. */
 const UNUSED = ["alarm", "cluster", "members", "members_removed"];

@@ -7,7 +7,10 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { bytes, id64, message, ProtobufError, uint32 } from "@quorate/grpc";
+import { ProtobufError } from "@quorate/grpc";
+
+import { codecOf } from "../wire/codec.ts";
+import { ConfChangeSchema, EntrySchema, LogRecordSchema, MetadataSchema } from "../wire/generated/stored_pb.ts";
 
 export interface RestoredDirectory {
   readonly database: string;
@@ -23,10 +26,10 @@ interface Founder {
   readonly peerUrl: string;
 }
 
-const record = message("walpb.Record", { type: uint32(1), data: bytes(3) });
-const metadata = message("etcdserverpb.Metadata", { nodeId: id64(1), clusterId: id64(2) });
-const entry = message("raftpb.Entry", { data: bytes(4) });
-const change = message("raftpb.ConfChange", { nodeId: id64(3), context: bytes(4) });
+const record = codecOf(LogRecordSchema);
+const metadata = codecOf(MetadataSchema);
+const entry = codecOf(EntrySchema);
+const change = codecOf(ConfChangeSchema);
 
 /**
  * The sequence of record types in a freshly restored log: checksum, metadata, an empty snapshot, an entry for each

@@ -14,7 +14,7 @@ import { authCommand } from "../state/commands.ts";
 import type { Keyspace } from "../state/keyspace.ts";
 import { compact, grant, listed, op, put, remove, run, txn } from "../state/requests.fixture.ts";
 import { EtcdStore, type LeaseInfo } from "../state/store.ts";
-import { keyValueMessage } from "../wire/kv-messages.ts";
+import { keyValueMessage } from "../wire/methods.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type Row } from "./bolt-writer.ts";
 import { readDatabase } from "./etcd-buckets.ts";

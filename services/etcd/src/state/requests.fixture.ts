@@ -10,18 +10,14 @@ import {
   type TxnRequest,
 } from "../wire/kv.ts";
 import {
-  compactionRequestMessage,
   type CompareMessage,
-  deleteRangeRequestMessage,
-  putRequestMessage,
+  METHODS,
+  type RangeRequestMessage,
   type RequestOpMessage,
   type TxnRequestMessage,
-  txnRequestMessage,
-  type RangeRequestMessage,
-} from "../wire/kv-messages.ts";
+} from "../wire/methods.ts";
 import type { Event } from "../wire/watch-responses.ts";
 import { Events } from "./changes.ts";
-import { leaseGrantRequest, leaseRevokeRequest } from "../wire/lease-messages.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 import { requestCommand } from "./commands.ts";
 import { type EtcdResult } from "./results.ts";
@@ -34,32 +30,32 @@ export function textOf(value: Uint8Array): string {
   return binaryOf(value);
 }
 
-function putMessage(put: Put): ReturnType<typeof putRequestMessage.create> {
+function putMessage(put: Put): ReturnType<typeof METHODS.put.request.create> {
   const { key = "", value = "", ...rest } = put;
-  return putRequestMessage.create({ ...rest, key: bytesOf(key), value: bytesOf(value) });
+  return METHODS.put.request.create({ ...rest, key: bytesOf(key), value: bytesOf(value) });
 }
 
 export function put(key: string, value: string = "", more: Put = {}): Uint8Array {
-  return requestCommand("put", putRequestMessage.toBytes(putMessage({ key, value, ...more })));
+  return requestCommand("put", METHODS.put.request.toBytes(putMessage({ key, value, ...more })));
 }
 
 export function remove(key: string, rangeEnd: string = "", prevKv: boolean = false): Uint8Array {
   return requestCommand(
     "deleteRange",
-    deleteRangeRequestMessage.toBytes({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd), prevKv }),
+    METHODS.deleteRange.request.toBytes({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd), prevKv }),
   );
 }
 
 export function compact(revision: number): Uint8Array {
-  return requestCommand("compact", compactionRequestMessage.toBytes({ revision, physical: false }));
+  return requestCommand("compact", METHODS.compact.request.toBytes({ revision, physical: false }));
 }
 
 export function grant(id: string, ttl: number = 60): Uint8Array {
-  return requestCommand("leaseGrant", leaseGrantRequest.toBytes({ id, ttl }));
+  return requestCommand("leaseGrant", METHODS.leaseGrant.request.toBytes({ id, ttl }));
 }
 
 export function revoke(id: string): Uint8Array {
-  return requestCommand("leaseRevoke", leaseRevokeRequest.toBytes({ id }));
+  return requestCommand("leaseRevoke", METHODS.leaseRevoke.request.toBytes({ id }));
 }
 
 export function rangeOf(request: Partial<RangeRequest>): RangeRequest {
@@ -73,7 +69,7 @@ export function txn(request: Partial<TxnRequest>): Uint8Array {
 
 /** The protobuf bytes of a transaction. */
 export function txnBytes(request: Partial<TxnRequest>): Uint8Array {
-  return txnRequestMessage.toBytes(txnMessage({ compare: [], success: [], failure: [], ...request }));
+  return METHODS.txn.request.toBytes(txnMessage({ compare: [], success: [], failure: [], ...request }));
 }
 
 function txnMessage(request: TxnRequest): TxnRequestMessage {

@@ -4,15 +4,7 @@ import { MalformedInput, Writer } from "@quorate/kernel";
 import fc from "fast-check";
 import { bytesOf } from "./binary.ts";
 import { keyValueLength, readPut, readRange, readTxn, writeKeyValue } from "./kv-codecs.ts";
-import { headerMessage } from "./header.ts";
-import {
-  keyValueMessage,
-  putRequestMessage,
-  rangeRequestMessage,
-  rangeResponseMessage,
-  txnRequestMessage,
-  txnResponseMessage,
-} from "./kv-messages.ts";
+import { keyValueMessage, METHODS } from "./methods.ts";
 import { writeIdentity, ResponseWriter, writeResponse } from "./kv-responses.ts";
 import { op, rangeMessage, txnBytes, versionIs } from "../state/requests.fixture.ts";
 
@@ -29,7 +21,7 @@ test("a put encoded by description is decoded by hand-written code", () => {
   const request = { key, value, lease: id, prevKv: fc.boolean(), ignoreValue: fc.boolean() };
   fc.assert(
     fc.property(fc.record({ ...request, ignoreLease: fc.boolean() }), (put) => {
-      const bytes = putRequestMessage.toBytes({ ...put, key: bytesOf(put.key) });
+      const bytes = METHODS.put.request.toBytes({ ...put, key: bytesOf(put.key) });
       const read = readPut(bytes, 0, bytes.length);
       assert.deepEqual({ ...read, value: Uint8Array.from(read.value) }, { ...put });
     }),
@@ -44,7 +36,7 @@ test("a range encoded by description is decoded by hand-written code", () => {
   const range = fc.record({ ...request, ...bounds, maxCreateRevision: int });
   fc.assert(
     fc.property(range, (request) => {
-      const bytes = rangeRequestMessage.toBytes(rangeMessage(request));
+      const bytes = METHODS.range.request.toBytes(rangeMessage(request));
       assert.deepEqual(readRange(bytes, 0, bytes.length), { ...request });
     }),
   );
@@ -84,7 +76,7 @@ test("a transaction with all kinds of operations and operands is decoded", () =>
 });
 
 test("unknown fields are skipped, and damaged ones rejected", () => {
-  const known = putRequestMessage.toBytes(putRequestMessage.create({ lease: "5" }));
+  const known = METHODS.put.request.toBytes(METHODS.put.request.create({ lease: "5" }));
   const unknown = Buffer.from([0xf8, 0x07, 0x01, 0xfa, 0x07, 0x02, 1, 2, 0xfd, 0x07, 1, 2, 3, 4]);
   const bytes = Buffer.concat([unknown, known]);
   assert.equal(readPut(bytes, 0, bytes.length).lease, "5");
@@ -109,7 +101,7 @@ test("arbitrary bytes are decoded or rejected", () => {
 });
 
 test("too deeply nested transactions are rejected", () => {
-  let bytes: Buffer = txnRequestMessage.toBytes(txnRequestMessage.create());
+  let bytes: Buffer = METHODS.txn.request.toBytes(METHODS.txn.request.create());
   for (let depth = 0; depth < 20_000; depth++) {
     const length = bytes.length;
     const prefix = [];
@@ -148,12 +140,12 @@ test("hand-written responses equal the described ones", () => {
   const inner = { type: "txn", revision: 0, succeeded: false, responses: [put, range] } as const;
   const txn = { type: "txn", revision, succeeded: true, responses: [inner, deletion] } as const;
   const messages = kvs.map(() => message);
-  const inside = headerMessage.create({ revision });
+  const inside = { clusterId: "", memberId: "", revision, raftTerm: 0 };
   const putMessage = { header: inside, prevKv: message };
   const rangeMessage = { header: inside, kvs: messages, more: true, count: 400 };
   const deletionMessage = { header: inside, deleted: 90, prevKvs: messages };
   const innerMessage = {
-    header: headerMessage.create(),
+    header: { ...inside, revision: 0 },
     succeeded: false,
     responses: [
       { response: { type: "responsePut", value: putMessage } },
@@ -173,10 +165,10 @@ test("hand-written responses equal the described ones", () => {
   const encoded = { identity, revision: header.revision, raftTerm: header.raftTerm };
   assert.deepEqual(
     written((writer) => writeResponse(writer, encoded, range)),
-    rangeResponseMessage.toBytes({ ...rangeMessage, header }),
+    METHODS.range.response.toBytes({ ...rangeMessage, header }),
   );
   assert.deepEqual(
     written((writer) => writeResponse(writer, encoded, txn)),
-    txnResponseMessage.toBytes({ header, succeeded: true, responses }),
+    METHODS.txn.response.toBytes({ header, succeeded: true, responses }),
   );
 });

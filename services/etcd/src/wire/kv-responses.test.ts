@@ -8,13 +8,7 @@ import { type OpResult, type TxnResult } from "../state/results.ts";
 import { listOf } from "../state/selection.ts";
 import { bytesOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
-import {
-  type KeyValueMessage,
-  rangeResponseMessage,
-  type ResponseOpMessage,
-  txnResponseMessage,
-  type TxnResponseMessage,
-} from "./kv-messages.ts";
+import { type KeyValueMessage, METHODS, type ResponseOpMessage } from "./methods.ts";
 import { ResponseWriter, writeIdentity, writeResponse } from "./kv-responses.ts";
 
 const revision = fc.integer({ min: 0, max: 2 ** 50 });
@@ -86,6 +80,8 @@ function opMessage(result: OpResult): ResponseOpMessage {
   }
 }
 
+type TxnResponseMessage = ReturnType<typeof METHODS.txn.response.decode>;
+
 function txnMessage(result: TxnResult, head: TxnResponseMessage["header"]): TxnResponseMessage {
   return { header: head, succeeded: result.succeeded, responses: result.responses.map(opMessage) };
 }
@@ -100,13 +96,13 @@ test("hand-written responses equal the described ones", () => {
       const kvs = result.kvs.map(described);
       const { revision: at, more, count } = result;
       const expected = { header: { ...header, revision: at }, kvs, more, count };
-      assert.deepEqual(Buffer.from(writer.view()), Buffer.from(rangeResponseMessage.toBytes(expected)));
+      assert.deepEqual(Buffer.from(writer.view()), Buffer.from(METHODS.range.response.toBytes(expected)));
       const txn: TxnResult = { type: "txn", revision: at, succeeded: true, responses };
       writer.length = 0;
       writeResponse(writer, encoded, txn);
       assert.deepEqual(
         Buffer.from(writer.view()),
-        Buffer.from(txnResponseMessage.toBytes(txnMessage(txn, { ...header, revision: at }))),
+        Buffer.from(METHODS.txn.response.toBytes(txnMessage(txn, { ...header, revision: at }))),
       );
     }),
   );
@@ -116,7 +112,7 @@ test("a response that ends exactly at the end of the writer's buffer is complete
   const responses: OpResult[] = [{ type: "put", revision: 0, prevKv: undefined }];
   const txn: TxnResult = { type: "txn", revision: 9, succeeded: true, responses };
   const encoded = { identity: identity.finish(), revision: 9, raftTerm: 7 };
-  const expected = txnResponseMessage.toBytes(txnMessage(txn, { ...header, revision: 9 }));
+  const expected = METHODS.txn.response.toBytes(txnMessage(txn, { ...header, revision: 9 }));
   for (let before = 0; before < 300; before++) {
     const writer = new ResponseWriter();
     writer.raw(new Uint8Array(before));

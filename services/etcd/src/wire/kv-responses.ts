@@ -1,6 +1,6 @@
 /**
  * Hand-written encoders for responses of the KV service, the gateway's hot path. Tests check that
- * they agree with the descriptions in `kv-messages.ts`.
+ * they agree with the codecs that are generated from `kv.proto`.
  */
 
 import { Writer } from "@quorate/kernel";

@@ -1,133 +1,62 @@
-/** The methods of etcd's API that our own clients call. */
+/**
+ * The methods of etcd's API with the codecs of their messages, and names for the messages that we pass around. All of it
+ * follows from the schemas in `services/etcd/proto`. Keys are bytes here, 64-bit integers are numbers, and ids are
+ * hexadecimal.
+ */
 
-import type { GrpcMethod } from "@quorate/grpc/client";
+import { codecOf, type Decoded, type MessageCodec, methodsOf, type MethodsOf } from "./codec.ts";
+import type { Permission } from "./generated/accounts_pb.ts";
+import { Auth } from "./generated/auth_pb.ts";
+import { Cluster } from "./generated/cluster_pb.ts";
+import { Election, type LeaderKey } from "./generated/election_pb.ts";
+import type { ResponseHeader } from "./generated/header_pb.ts";
+import * as kv from "./generated/kv_pb.ts";
+import { Lease } from "./generated/lease_pb.ts";
+import { Lock } from "./generated/lock_pb.ts";
+import { type AlarmMember as Alarm, Maintenance } from "./generated/maintenance_pb.ts";
+import { type Event, type KeyValue, KeyValueSchema } from "./generated/mvcc_pb.ts";
+import * as watch from "./generated/watch_pb.ts";
 
-import {
-  type AuthenticateRequest,
-  authenticateRequest,
-  type AuthenticateResponse,
-  authenticateResponse,
-} from "./auth-messages.ts";
-import {
-  type MemberListRequest,
-  memberListRequest,
-  type MemberListResponse,
-  memberListResponse,
-} from "./cluster-messages.ts";
-import {
-  type CompactionRequestMessage,
-  compactionRequestMessage,
-  type CompactionResponseMessage,
-  compactionResponseMessage,
-  type DeleteRangeRequestMessage,
-  deleteRangeRequestMessage,
-  type DeleteRangeResponseMessage,
-  deleteRangeResponseMessage,
-  type PutRequestMessage,
-  putRequestMessage,
-  type PutResponseMessage,
-  putResponseMessage,
-  type RangeRequestMessage,
-  rangeRequestMessage,
-  type RangeResponseMessage,
-  rangeResponseMessage,
-  type TxnRequestMessage,
-  txnRequestMessage,
-  type TxnResponseMessage,
-  txnResponseMessage,
-} from "./kv-messages.ts";
-import {
-  type LeaseGrantRequest,
-  leaseGrantRequest,
-  type LeaseGrantResponse,
-  leaseGrantResponse,
-  type LeaseKeepAliveRequest,
-  leaseKeepAliveRequest,
-  type LeaseKeepAliveResponse,
-  leaseKeepAliveResponse,
-  type LeaseRevokeRequest,
-  leaseRevokeRequest,
-  type LeaseRevokeResponse,
-  leaseRevokeResponse,
-  type LeaseTimeToLiveRequest,
-  leaseTimeToLiveRequest,
-  type LeaseTimeToLiveResponse,
-  leaseTimeToLiveResponse,
-} from "./lease-messages.ts";
-import { type WatchRequest, watchRequest, type WatchResponse, watchResponse } from "./watch-messages.ts";
+export type { EtcdMethod, MessageCodec } from "./codec.ts";
 
-export interface EtcdMethod<Request, Response> extends GrpcMethod<Request, Response> {
-  /** Whether the call changes nothing, so that it can be repeated. */
-  readonly isRead: boolean;
-}
-
-/** Methods by name. */
-export interface EtcdMethods {
-  readonly range: EtcdMethod<RangeRequestMessage, RangeResponseMessage>;
-  readonly put: EtcdMethod<PutRequestMessage, PutResponseMessage>;
-  readonly deleteRange: EtcdMethod<DeleteRangeRequestMessage, DeleteRangeResponseMessage>;
-  readonly txn: EtcdMethod<TxnRequestMessage, TxnResponseMessage>;
-  readonly compact: EtcdMethod<CompactionRequestMessage, CompactionResponseMessage>;
-  readonly watch: EtcdMethod<WatchRequest, WatchResponse>;
-  readonly leaseGrant: EtcdMethod<LeaseGrantRequest, LeaseGrantResponse>;
-  readonly leaseRevoke: EtcdMethod<LeaseRevokeRequest, LeaseRevokeResponse>;
-  readonly leaseKeepAlive: EtcdMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
-  readonly leaseTimeToLive: EtcdMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>;
-  readonly memberList: EtcdMethod<MemberListRequest, MemberListResponse>;
-  readonly authenticate: EtcdMethod<AuthenticateRequest, AuthenticateResponse>;
-}
-
-export const METHODS: EtcdMethods = {
-  range: { path: "/etcdserverpb.KV/Range", request: rangeRequestMessage, response: rangeResponseMessage, isRead: true },
-  put: { path: "/etcdserverpb.KV/Put", request: putRequestMessage, response: putResponseMessage, isRead: false },
-  deleteRange: {
-    path: "/etcdserverpb.KV/DeleteRange",
-    request: deleteRangeRequestMessage,
-    response: deleteRangeResponseMessage,
-    isRead: false,
-  },
-  txn: { path: "/etcdserverpb.KV/Txn", request: txnRequestMessage, response: txnResponseMessage, isRead: false },
-  compact: {
-    path: "/etcdserverpb.KV/Compact",
-    request: compactionRequestMessage,
-    response: compactionResponseMessage,
-    isRead: false,
-  },
-  watch: { path: "/etcdserverpb.Watch/Watch", request: watchRequest, response: watchResponse, isRead: true },
-  leaseGrant: {
-    path: "/etcdserverpb.Lease/LeaseGrant",
-    request: leaseGrantRequest,
-    response: leaseGrantResponse,
-    isRead: false,
-  },
-  leaseRevoke: {
-    path: "/etcdserverpb.Lease/LeaseRevoke",
-    request: leaseRevokeRequest,
-    response: leaseRevokeResponse,
-    isRead: false,
-  },
-  leaseKeepAlive: {
-    path: "/etcdserverpb.Lease/LeaseKeepAlive",
-    request: leaseKeepAliveRequest,
-    response: leaseKeepAliveResponse,
-    isRead: false,
-  },
-  leaseTimeToLive: {
-    path: "/etcdserverpb.Lease/LeaseTimeToLive",
-    request: leaseTimeToLiveRequest,
-    response: leaseTimeToLiveResponse,
-    isRead: true,
-  },
-  memberList: {
-    path: "/etcdserverpb.Cluster/MemberList",
-    request: memberListRequest,
-    response: memberListResponse,
-    isRead: true,
-  },
-  authenticate: {
-    path: "/etcdserverpb.Auth/Authenticate",
-    request: authenticateRequest,
-    response: authenticateResponse,
-    isRead: true,
-  },
+/** All methods, by their names in lowerCamelCase. No two services have a method of the same name. */
+export const METHODS: MethodsOf<typeof kv.KV> &
+  MethodsOf<typeof watch.Watch> &
+  MethodsOf<typeof Lease> &
+  MethodsOf<typeof Cluster> &
+  MethodsOf<typeof Maintenance> &
+  MethodsOf<typeof Auth> &
+  MethodsOf<typeof Lock> &
+  MethodsOf<typeof Election> = {
+  ...methodsOf(kv.KV),
+  ...methodsOf(watch.Watch),
+  ...methodsOf(Lease),
+  ...methodsOf(Cluster),
+  ...methodsOf(Maintenance),
+  ...methodsOf(Auth),
+  ...methodsOf(Lock),
+  ...methodsOf(Election),
 };
+
+export type HeaderMessage = Decoded<ResponseHeader>;
+export type KeyValueMessage = Decoded<KeyValue>;
+/** One change to a watched key. `type` is 0 for a put and 1 for a deletion. */
+export type EventMessage = Decoded<Event>;
+export type RangeRequestMessage = Decoded<kv.RangeRequest>;
+export type RangeResponseMessage = Decoded<kv.RangeResponse>;
+export type PutRequestMessage = Decoded<kv.PutRequest>;
+export type CompareMessage = Decoded<kv.Compare>;
+export type RequestOpMessage = Decoded<kv.RequestOp>;
+export type ResponseOpMessage = Decoded<kv.ResponseOp>;
+export type TxnRequestMessage = Decoded<kv.TxnRequest>;
+export type WatchCreateRequest = Decoded<watch.WatchCreateRequest>;
+export type WatchRequest = Decoded<watch.WatchRequest>;
+export type WatchResponse = Decoded<watch.WatchResponse>;
+export type AlarmMember = Decoded<Alarm>;
+export type LeaderKeyMessage = Decoded<LeaderKey>;
+export type PermissionMessage = Decoded<Permission>;
+
+// The codecs of the messages that we also create or store outside a request or a response.
+export const keyValueMessage: MessageCodec<KeyValueMessage> = codecOf(KeyValueSchema);
+export const compareMessage: MessageCodec<CompareMessage> = codecOf(kv.CompareSchema);
+export const watchCreateRequest: MessageCodec<WatchCreateRequest> = codecOf(watch.WatchCreateRequestSchema);

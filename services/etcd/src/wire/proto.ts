@@ -1,6 +1,6 @@
 /**
  * Hand-written Protocol Buffers for the hot path, which needs no object per field and no table look-ups. Other messages
- * use the codecs of `@quorate/grpc`, and tests check that both agree.
+ * use the library, through `codec.ts`, and tests check that both agree.
  */
 
 import { MalformedInput, type Writer } from "@quorate/kernel";

@@ -4,9 +4,8 @@ import { Writer } from "@quorate/kernel";
 import fc from "fast-check";
 import { binaryOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
-import { type KeyValueMessage } from "./kv-messages.ts";
+import { type KeyValueMessage, METHODS } from "./methods.ts";
 import { writeIdentity } from "./kv-responses.ts";
-import { watchResponse } from "./watch-messages.ts";
 import { type Event, eventLength, writeEvent, writeWatchHead } from "./watch-responses.ts";
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeInteger().map(Math.abs));
@@ -42,7 +41,7 @@ test("hand-written event messages are decoded by the description", () => {
       const header = { identity: identity.finish(), revision, raftTerm: 7 };
       writeWatchHead(writer, header, events.watchId, fragment);
       for (const each of events.events) writeEvent(writer, each);
-      const read = watchResponse.decode(writer.finish());
+      const read = METHODS.watch.response.decode(writer.finish());
       assert.deepEqual(read.header, { clusterId: "abc", memberId: member, revision, raftTerm: 7 });
       assert.deepEqual([read.watchId, read.fragment, read.created], [events.watchId, fragment, false]);
       assert.deepEqual(

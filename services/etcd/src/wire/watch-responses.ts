@@ -1,6 +1,6 @@
 /**
- * Hand-written encoder for events. Tests check that it agrees with the description in
- * `watch-messages.ts`, with which all other watch responses are encoded.
+ * Hand-written encoder for events. Tests check that it agrees with the codec that is generated from
+ * `watch.proto`, with which all other watch responses are encoded.
  */
 
 import { type Writer } from "@quorate/kernel";

@@ -8,27 +8,8 @@ import { type AuthChange, type KeyPermission } from "../../state/auth/auth-chang
 import { authCommand } from "../../state/commands.ts";
 import { FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
-import {
-  authenticateRequest,
-  authenticateResponse,
-  authNameRequest,
-  authRoleGetResponse,
-  authRoleGrantPermissionRequest,
-  authRoleListResponse,
-  authRoleRequest,
-  authRoleRevokePermissionRequest,
-  authStatusResponse,
-  authUserAddRequest,
-  authUserChangePasswordRequest,
-  authUserGetResponse,
-  authUserGrantRoleRequest,
-  authUserListResponse,
-  authUserRevokeRoleRequest,
-  headerResponse,
-  type Permission,
-} from "../../wire/auth-messages.ts";
+import { type HeaderMessage, METHODS, type PermissionMessage } from "../../wire/methods.ts";
 import { binaryOf, bytesOf } from "../../wire/binary.ts";
-import { type HeaderMessage } from "../../wire/header.ts";
 import { type Calls, fail } from "../calls.ts";
 import { type Headers } from "../headers.ts";
 import { type LeaderGate } from "../leader-gate.ts";
@@ -38,7 +19,7 @@ import { logIn } from "./log-in.ts";
 import { type Passwords } from "./passwords.ts";
 import { type Tokens } from "./tokens.ts";
 
-/** The kinds of permission, indexed by `Permission.permType`. */
+/** The kinds of permission, indexed by `PermissionMessage.permType`. */
 const ALLOWS = ["read", "write", "readWrite"] as const;
 
 export class AuthService {
@@ -69,24 +50,24 @@ export class AuthService {
     operation("UserAdd", (call, message) => this.addUser(call, message));
     on("UserGet", (call, message) => this.getUser(call, message));
     on("UserList", (call) => this.listUsers(call));
-    changes("UserDelete", (message) => ({ type: "deleteUser", ...authNameRequest.decode(message) }));
+    changes("UserDelete", (message) => ({ type: "deleteUser", ...METHODS.userDelete.request.decode(message) }));
     operation("UserChangePassword", (call, message) => this.changePassword(call, message));
     changes("UserGrantRole", (message) => {
-      const { user: name, role } = authUserGrantRoleRequest.decode(message);
+      const { user: name, role } = METHODS.userGrantRole.request.decode(message);
       return { type: "grantRole", name, role };
     });
     changes("UserRevokeRole", (message) => {
-      return { type: "revokeRole", ...authUserRevokeRoleRequest.decode(message) };
+      return { type: "revokeRole", ...METHODS.userRevokeRole.request.decode(message) };
     });
-    changes("RoleAdd", (message) => ({ type: "addRole", ...authNameRequest.decode(message) }));
+    changes("RoleAdd", (message) => ({ type: "addRole", ...METHODS.roleAdd.request.decode(message) }));
     on("RoleGet", (call, message) => this.getRole(call, message));
     on("RoleList", (call) => this.listRoles(call));
     changes("RoleDelete", (message) => {
-      return { type: "deleteRole", name: authRoleRequest.decode(message).role };
+      return { type: "deleteRole", name: METHODS.roleDelete.request.decode(message).role };
     });
     operation("RoleGrantPermission", (call, message) => this.grantPermission(call, message));
     changes("RoleRevokePermission", (message) => {
-      const { role: name, key, rangeEnd } = authRoleRevokePermissionRequest.decode(message);
+      const { role: name, key, rangeEnd } = METHODS.roleRevokePermission.request.decode(message);
       const range = { key: binaryOf(key), rangeEnd: binaryOf(rangeEnd) };
       return { type: "revokePermission", name, range };
     });
@@ -94,13 +75,13 @@ export class AuthService {
 
   /** Responds with a token for a user's name and password. */
   private authenticate(call: ServerCall, message: Buffer): void {
-    const { name, password } = authenticateRequest.decode(message);
+    const { name, password } = METHODS.authenticate.request.decode(message);
     const { store, tokens, passwords } = this;
     this.calls.whenReadable(call, undefined, () => {
       this.calls.follow(call, logIn({ store, tokens, passwords }, call, name, password), (token) => {
         if (token === undefined) return busy(call);
         if (typeof token !== "string") return fail(call, token);
-        call.respond(authenticateResponse.toBytes({ header: this.header(), token }));
+        call.respond(METHODS.authenticate.response.toBytes({ header: this.header(), token }));
       });
     });
   }
@@ -109,12 +90,12 @@ export class AuthService {
     this.calls.whenReadable(call, undefined, () => {
       const { enabled, revision: authRevision } = this.store.accounts;
       const response = { header: this.header(), enabled, authRevision };
-      call.respond(authStatusResponse.toBytes(response));
+      call.respond(METHODS.authStatus.response.toBytes(response));
     });
   }
 
   private addUser(call: ServerCall, message: Buffer): void {
-    const { name, password, options } = authUserAddRequest.decode(message);
+    const { name, password, options } = METHODS.userAdd.request.decode(message);
     if (name === "") return fail(call, FAILURES.emptyUser);
     if (options?.noPassword === true) {
       return this.change(call, { type: "addUser", name, password: "" });
@@ -123,12 +104,12 @@ export class AuthService {
   }
 
   private changePassword(call: ServerCall, message: Buffer): void {
-    const { name, password } = authUserChangePasswordRequest.decode(message);
+    const { name, password } = METHODS.userChangePassword.request.decode(message);
     this.withHash(call, password, (hash) => ({ type: "setPassword", name, password: hash }));
   }
 
   private grantPermission(call: ServerCall, message: Buffer): void {
-    const { name, perm } = authRoleGrantPermissionRequest.decode(message);
+    const { name, perm } = METHODS.roleGrantPermission.request.decode(message);
     const allows = ALLOWS[perm?.permType ?? 0];
     if (perm === undefined) return fail(call, FAILURES.permissionNotGiven);
     if (allows === undefined) return fail(call, FAILURES.invalidAuthChange);
@@ -137,14 +118,14 @@ export class AuthService {
   }
 
   private getUser(call: ServerCall, message: Buffer): void {
-    const { name } = authNameRequest.decode(message);
+    const { name } = METHODS.userGet.request.decode(message);
     this.read(
       call,
       (access) => access.about(name),
       () => {
         const user = this.store.accounts.user(name);
         if (user === undefined) return fail(call, FAILURES.userNotFound);
-        call.respond(authUserGetResponse.toBytes({ header: this.header(), roles: user.roles }));
+        call.respond(METHODS.userGet.response.toBytes({ header: this.header(), roles: user.roles }));
       },
     );
   }
@@ -152,12 +133,12 @@ export class AuthService {
   private listUsers(call: ServerCall): void {
     this.read(call, needsRoot, () => {
       const { userNames: users } = this.store.accounts;
-      call.respond(authUserListResponse.toBytes({ header: this.header(), users }));
+      call.respond(METHODS.userList.response.toBytes({ header: this.header(), users }));
     });
   }
 
   private getRole(call: ServerCall, message: Buffer): void {
-    const { role } = authRoleRequest.decode(message);
+    const { role } = METHODS.roleGet.request.decode(message);
     this.read(
       call,
       (access) => access.aboutRole(role),
@@ -165,7 +146,7 @@ export class AuthService {
         const permissions = this.store.accounts.permissionsOf(role);
         if (permissions === undefined) return fail(call, FAILURES.roleNotFound);
         const perm = permissions.map(permissionMessage);
-        call.respond(authRoleGetResponse.toBytes({ header: this.header(), perm }));
+        call.respond(METHODS.roleGet.response.toBytes({ header: this.header(), perm }));
       },
     );
   }
@@ -173,7 +154,7 @@ export class AuthService {
   private listRoles(call: ServerCall): void {
     this.read(call, needsRoot, () => {
       const { roleNames: roles } = this.store.accounts;
-      call.respond(authRoleListResponse.toBytes({ header: this.header(), roles }));
+      call.respond(METHODS.roleList.response.toBytes({ header: this.header(), roles }));
     });
   }
 
@@ -193,7 +174,8 @@ export class AuthService {
   private change(call: ServerCall, change: AuthChange): void {
     this.calls.execute(call, authCommand(change), (result) => {
       if (result.type !== "auth") return;
-      call.respond(headerResponse.toBytes({ header: this.headers.at(result.revision) }));
+      // The responses to all changes have the same single field.
+      call.respond(METHODS.authEnable.response.toBytes({ header: this.headers.at(result.revision) }));
     });
   }
 
@@ -206,6 +188,6 @@ function busy(call: ServerCall): void {
   call.finish(Status.resourceExhausted, "etcdserver: too many requests");
 }
 
-function permissionMessage({ key, rangeEnd, allows }: KeyPermission): Permission {
+function permissionMessage({ key, rangeEnd, allows }: KeyPermission): PermissionMessage {
   return { permType: ALLOWS.indexOf(allows), key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) };
 }

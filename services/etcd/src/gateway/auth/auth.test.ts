@@ -3,26 +3,8 @@ import { after, before, test } from "node:test";
 
 import { Status } from "@quorate/grpc";
 
-import {
-  authenticateRequest,
-  authenticateResponse,
-  authNameRequest,
-  authRoleGrantPermissionRequest,
-  authStatusResponse,
-  authUserAddRequest,
-  authUserChangePasswordRequest,
-  authUserGetResponse,
-  authUserGrantRoleRequest,
-  bytesOf,
-  emptyMessage,
-  hashKvRequest,
-  hashKvResponse,
-  headerResponse,
-  memberAddRequest,
-  memberAddResponse,
-  putRequestMessage,
-  putResponseMessage,
-} from "../../wire/index.ts";
+import { bytesOf } from "../../wire/index.ts";
+import { METHODS } from "../../wire/methods.ts";
 import { type EtcdClient, TestCluster } from "../harness.fixture.ts";
 
 type Metadata = Readonly<Record<string, string>>;
@@ -40,13 +22,13 @@ before(async () => {
   await leader.put("a", "1");
   await leader.put("x", "secret");
   for (const name of ["root", "ann"]) {
-    await follower.call("Auth/UserAdd", authUserAddRequest, headerResponse, { name, password: `${name}'s` });
+    await follower.call(METHODS.userAdd, { name, password: `${name}'s` });
   }
-  await leader.call("Auth/RoleAdd", authNameRequest, headerResponse, { name: "team" });
+  await leader.call(METHODS.roleAdd, { name: "team" });
   await grantKeys("a", {});
   await grantRole("ann", "team");
   await grantRole("root", "root");
-  await leader.call("Auth/AuthEnable", emptyMessage, headerResponse, {});
+  await leader.call(METHODS.authEnable, {});
   root = await login(leader, "root");
   ann = await login(follower, "ann");
 });
@@ -54,28 +36,26 @@ before(async () => {
 after(() => cluster.close());
 
 function grantRole(user: string, role: string) {
-  return leader.call("Auth/UserGrantRole", authUserGrantRoleRequest, headerResponse, { user, role });
+  return leader.call(METHODS.userGrantRole, { user, role });
 }
 
 /** Lets the role `team` read and write all keys that begin with `prefix`, which must be a single letter. */
 function grantKeys(prefix: string, metadata: Metadata) {
   const rangeEnd = bytesOf(String.fromCharCode(prefix.charCodeAt(0) + 1));
   const perm = { permType: 2, key: bytesOf(prefix), rangeEnd };
-  const method = "Auth/RoleGrantPermission";
   const request = { name: "team", perm };
-  return leader.call(method, authRoleGrantPermissionRequest, headerResponse, request, metadata);
+  return leader.call(METHODS.roleGrantPermission, request, metadata);
 }
 
 async function login(client: EtcdClient, name: string, password = `${name}'s`): Promise<Metadata> {
   const request = { name, password };
-  const method = "Auth/Authenticate";
-  const { token } = await client.call(method, authenticateRequest, authenticateResponse, request);
+  const { token } = await client.call(METHODS.authenticate, request);
   return { token };
 }
 
 function put(client: EtcdClient, key: string, metadata: Metadata) {
   const request = { key: bytesOf(key) };
-  return client.call("KV/Put", putRequestMessage, putResponseMessage, request, metadata);
+  return client.call(METHODS.put, request, metadata);
 }
 
 function fails(call: Promise<unknown>, code: number, details: string): Promise<void> {
@@ -114,16 +94,16 @@ test("wrong passwords and forged tokens are rejected", async () => {
 test("only the role root may administer the cluster", async () => {
   const add = (metadata: Metadata) => {
     const request = { peerUrls: ["http://127.0.0.1:1"] };
-    return leader.call("Cluster/MemberAdd", memberAddRequest, memberAddResponse, request, metadata);
+    return leader.call(METHODS.memberAdd, request, metadata);
   };
-  const hash = (metadata: Metadata) => leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {}, metadata);
+  const hash = (metadata: Metadata) => leader.call(METHODS.hashKV, {}, metadata);
   for (const call of [add, hash]) {
     await fails(call(ann), ...denied);
     await fails(call({}), ...anonymous);
   }
   assert.ok((await hash(root)).hash > 0);
   await fails(grantKeys("x", ann), ...denied);
-  const about = (name: string) => follower.call("Auth/UserGet", authNameRequest, authUserGetResponse, { name }, ann);
+  const about = (name: string) => follower.call(METHODS.userGet, { name }, ann);
   assert.deepEqual((await about("ann")).roles, ["team"]);
   await fails(about("root"), ...denied);
 });
@@ -142,9 +122,8 @@ test("a watch needs the permission to read, and ends when the user loses it", as
   assert.equal((await watch.response()).canceled, false);
   await put(leader, "w", ann);
   assert.deepEqual((await watch.events(1)).length, 1);
-  const method = "Auth/UserChangePassword";
   const request = { name: "ann", password: "new" };
-  await leader.call(method, authUserChangePasswordRequest, headerResponse, request, root);
+  await leader.call(METHODS.userChangePassword, request, root);
   const ended = await watch.response();
   assert.deepEqual([ended.canceled, ended.events.length], [true, 0]);
   assert.match(ended.cancelReason, /invalid auth token/);
@@ -183,13 +162,13 @@ test("a member that joins its log again after a restart knows the users and thei
 });
 
 test("nothing is checked once authentication is disabled, and old tokens stay invalid", async () => {
-  await leader.call("Auth/AuthDisable", emptyMessage, headerResponse, {}, root);
+  await leader.call(METHODS.authDisable, {}, root);
   assert.equal((await leader.range("x")).count, 1);
   assert.equal((await leader.range("x", {}, { token: "old" })).count, 1);
   const off = [Status.failedPrecondition, "authentication is not enabled"] as const;
   await fails(login(leader, "root"), ...off);
-  await leader.call("Auth/AuthEnable", emptyMessage, headerResponse, {});
+  await leader.call(METHODS.authEnable, {});
   await fails(leader.range("x", {}, root), Status.unauthenticated, "invalid auth token");
-  const status = await leader.call("Auth/AuthStatus", emptyMessage, authStatusResponse, {});
+  const status = await leader.call(METHODS.authStatus, {});
   assert.equal(status.enabled, true);
 });

@@ -9,7 +9,7 @@ import { SharedBudget } from "@quorate/net";
 import { JsonCall } from "./json-call.ts";
 import { JSON_METHODS } from "./json-methods.ts";
 
-const { response: codec } = JSON_METHODS.get("kv/range")!;
+const method = JSON_METHODS.get("kv/range")!;
 /** The field `kvs` of a range's response, with one key. */
 const PART = Buffer.of(0x12, 5, 0x0a, 3, 1, 2, 3);
 const PARTS = 20;
@@ -27,7 +27,7 @@ async function writesOf(memory: SharedBudget, sent: number): Promise<readonly st
     writeHead: () => Object.assign(response, { headersSent: true }),
     flushHeaders() {},
   });
-  const call = new JsonCall({} as HttpRequest, response, codec, false, memory);
+  const call = new JsonCall({} as HttpRequest, response, method, memory);
   call.beginMessage(PARTS * PART.length);
   for (let part = 0; part < sent; part++) call.sendPart(PART);
   call.finish(sent === PARTS ? Status.ok : Status.unavailable, "stopped");

@@ -10,17 +10,16 @@ import {
   type CallObserver,
   type HttpRequest,
   type HttpResponse,
+  jsonOfBinary,
   JsonParts,
-  type MessageCodec,
   type ServerCall,
   Status,
   type StatusCode,
-  toJson,
 } from "@quorate/grpc";
 import { OPERATOR_HEADER } from "@quorate/http";
 
 import { JSON_TYPE, sendAnswer } from "../http-answer.ts";
-import { ETCD_NAMES } from "./json-methods.ts";
+import type { JsonMethod } from "./json-methods.ts";
 
 /** The HTTP status for each gRPC status, as in grpc-gateway. */
 const HTTP_STATUS: Readonly<Record<StatusCode, number>> = {
@@ -61,7 +60,7 @@ export class JsonCall implements ServerCall {
   done = false;
   private readonly request: HttpRequest;
   private readonly response: HttpResponse;
-  private readonly codec: MessageCodec<object>;
+  private readonly schema: JsonMethod["schema"];
   private readonly isStream: boolean;
   private readonly memory: SharedBudget;
   /** The message that is being sent in parts. */
@@ -75,17 +74,11 @@ export class JsonCall implements ServerCall {
   private onRelease: (() => void) | undefined;
 
   /** @param memory - The budget for responses that clients have not read yet. All calls share it. */
-  constructor(
-    request: HttpRequest,
-    response: HttpResponse,
-    codec: MessageCodec<object>,
-    isStream: boolean,
-    memory: SharedBudget,
-  ) {
+  constructor(request: HttpRequest, response: HttpResponse, { schema }: JsonMethod, memory: SharedBudget) {
     this.request = request;
     this.response = response;
-    this.codec = codec;
-    this.isStream = isStream;
+    this.schema = schema;
+    this.isStream = schema.methodKind !== "unary";
     this.memory = memory;
     response.on("drain", () => {
       if (!this.done) this.onDrain?.();
@@ -155,7 +148,7 @@ export class JsonCall implements ServerCall {
 
   beginMessage(length: number): void {
     if (this.done) return;
-    this.parts = new JsonParts(this.codec, length, ETCD_NAMES);
+    this.parts = new JsonParts(this.schema.output, length);
     this.unsent = "";
     if (this.isStream) this.append('{"result":');
   }
@@ -237,7 +230,7 @@ export class JsonCall implements ServerCall {
   }
 
   private decode(bytes: Uint8Array, start: number, end: number): object {
-    return toJson(this.codec, this.codec.decode(bytes, start, end), ETCD_NAMES);
+    return jsonOfBinary(this.schema.output, bytes.subarray(start, end));
   }
 }
 

@@ -6,9 +6,9 @@
 import { setImmediate } from "node:timers/promises";
 
 import {
+  binaryOfJson,
   type CallHandler,
   type CallObserver,
-  fromJson,
   type GrpcServer,
   type HttpRequest,
   type HttpResponse,
@@ -19,9 +19,8 @@ import {
 import { hasMoreValues } from "@quorate/net";
 
 import { JsonCall } from "./json-call.ts";
-import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
+import { JSON_METHODS, type JsonMethod } from "./json-methods.ts";
 import { requestsIn } from "./json-requests.ts";
-import { STREAMS } from "../method-types.ts";
 import { allowsOrigin } from "../web-access.ts";
 
 /** The beginning of all paths of the JSON gateway. */
@@ -84,13 +83,7 @@ export class JsonGateway {
 
   /** Answers a request for a method. */
   async handle(method: JsonMethod, request: HttpRequest, response: HttpResponse): Promise<void> {
-    const call = new JsonCall(
-      request,
-      response,
-      method.response,
-      STREAMS.has(method.path),
-      this.server.queuedResponses,
-    );
+    const call = new JsonCall(request, response, method, this.server.queuedResponses);
     // Refuse foreign origins, because any web page could otherwise write to a node on its visitor's machine.
     const { origin } = request.headers;
     if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
@@ -152,17 +145,17 @@ export class JsonGateway {
     if (isOpen()) handler?.onEnd();
   }
 
-  private convert({ request: codec }: JsonMethod, text: string): Buffer {
+  private convert({ schema }: JsonMethod, text: string): Buffer {
     if (hasMoreValues(text, this.mostValues)) {
       throw new SyntaxError(
         `a request may contain at most ${this.mostValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
       );
     }
-    return codec.toBytes(fromJson(codec, parseJson(text), ETCD_NAMES));
+    return binaryOfJson(schema.input, parseJson(text));
   }
 }
 
 /** Whether the client may send several requests in one call of this method. */
-export function takesStream({ path }: JsonMethod): boolean {
-  return STREAMS.get(path) === "bidi_stream";
+export function takesStream({ schema }: JsonMethod): boolean {
+  return schema.methodKind === "bidi_streaming";
 }

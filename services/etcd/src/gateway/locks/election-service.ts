@@ -7,18 +7,7 @@ import { FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { type KeyValue } from "../../wire/kv.ts";
-import { putRequestMessage, type RequestOpMessage } from "../../wire/kv-messages.ts";
-import {
-  campaignRequest,
-  campaignResponse,
-  type LeaderKey,
-  leaderRequest,
-  leaderResponse,
-  proclaimRequest,
-  proclaimResponse,
-  resignRequest,
-  resignResponse,
-} from "../../wire/lock-messages.ts";
+import { type LeaderKeyMessage, METHODS, type RequestOpMessage } from "../../wire/methods.ts";
 import { type Callers, type Need } from "../auth/callers.ts";
 import { StreamUser } from "../auth/stream-user.ts";
 import { type Calls, fail } from "../calls.ts";
@@ -55,36 +44,36 @@ export class ElectionService {
   }
 
   private campaign(call: ServerCall, message: Buffer): void {
-    const { name, lease, value } = campaignRequest.decode(message);
+    const { name, lease, value } = METHODS.campaign.request.decode(message);
     this.queue.join(call, { name, lease, value }, ({ key, revision: rev, lease: owned }) => {
       const leader = { name, key: bytesOf(key), rev, lease: owned };
       const header = this.headers.at(this.store.revision);
-      call.respond(campaignResponse.toBytes({ header, leader }));
+      call.respond(METHODS.campaign.response.toBytes({ header, leader }));
     });
   }
 
   private proclaim(call: ServerCall, message: Buffer): void {
-    const { leader, value } = proclaimRequest.decode(message);
+    const { leader, value } = METHODS.proclaim.request.decode(message);
     if (leader === undefined) return withoutLeader(call);
-    const put = putRequestMessage.create({ key: leader.key, value, lease: leader.lease });
+    const put = METHODS.put.request.create({ key: leader.key, value, lease: leader.lease });
     this.change(call, leader, { request: { type: "requestPut", value: put } }, (isLeader) => {
       if (!isLeader) return call.finish(Status.unknown, "election: not leader");
-      call.respond(proclaimResponse.toBytes({ header: this.headers.at(this.store.revision) }));
+      call.respond(METHODS.proclaim.response.toBytes({ header: this.headers.at(this.store.revision) }));
     });
   }
 
   private resign(call: ServerCall, message: Buffer): void {
-    const { leader } = resignRequest.decode(message);
+    const { leader } = METHODS.resign.request.decode(message);
     if (leader === undefined) return withoutLeader(call);
     this.change(call, leader, deletionOf(binaryOf(leader.key)), () => {
-      call.respond(resignResponse.toBytes({ header: this.headers.at(this.store.revision) }));
+      call.respond(METHODS.resign.response.toBytes({ header: this.headers.at(this.store.revision) }));
     });
   }
 
   /** Applies an operation to a leader's key, provided that the key still exists with the same create revision. */
   private change(
     call: ServerCall,
-    { key, rev }: LeaderKey,
+    { key, rev }: LeaderKeyMessage,
     op: RequestOpMessage,
     onDone: (isLeader: boolean) => void,
   ): void {
@@ -95,7 +84,7 @@ export class ElectionService {
   }
 
   private leader(call: ServerCall, message: Buffer): void {
-    const { name } = leaderRequest.decode(message);
+    const { name } = METHODS.leader.request.decode(message);
     this.calls.whenReadable(call, toRead(binaryOf(name)), () => {
       const leader = this.queue.ownerOf(name);
       if (leader === undefined) return call.finish(Status.unknown, "election: no leader");
@@ -135,7 +124,7 @@ export class ElectionService {
       onMessage: (message) => {
         if (hasRequest) return;
         hasRequest = true;
-        const { name } = leaderRequest.decode(message);
+        const { name } = METHODS.leader.request.decode(message);
         this.calls.whenReadable(call, toRead(binaryOf(name)), () => begin(name));
       },
       onEnd: () => {},
@@ -148,7 +137,7 @@ export class ElectionService {
 
   private responseOf({ key, ...rest }: KeyValue): Uint8Array {
     const header = this.headers.at(this.store.revision);
-    return leaderResponse.toBytes({ header, kv: { ...rest, key: bytesOf(key) } });
+    return METHODS.leader.response.toBytes({ header, kv: { ...rest, key: bytesOf(key) } });
   }
 }
 

@@ -5,8 +5,7 @@ import { type ServerCall } from "@quorate/grpc";
 import { requestCommand } from "../../state/commands.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
-import { deleteRangeRequestMessage } from "../../wire/kv-messages.ts";
-import { lockRequest, lockResponse, unlockRequest, unlockResponse } from "../../wire/lock-messages.ts";
+import { METHODS } from "../../wire/methods.ts";
 import { type Calls } from "../calls.ts";
 import { type Headers } from "../headers.ts";
 import { type LeaderGate } from "../leader-gate.ts";
@@ -31,20 +30,20 @@ export class LockService {
   }
 
   private lock(call: ServerCall, message: Buffer): void {
-    const { name, lease } = lockRequest.decode(message);
+    const { name, lease } = METHODS.lock.request.decode(message);
     this.queue.join(call, { name, lease, value: new Uint8Array(0) }, ({ key }) => {
       const header = this.headers.at(this.store.revision);
-      call.respond(lockResponse.toBytes({ header, key: bytesOf(key) }));
+      call.respond(METHODS.lock.response.toBytes({ header, key: bytesOf(key) }));
     });
   }
 
   private unlock(call: ServerCall, message: Buffer): void {
-    const { key } = unlockRequest.decode(message);
-    const deletion = deleteRangeRequestMessage.create({ key });
-    const command = requestCommand("deleteRange", deleteRangeRequestMessage.toBytes(deletion));
+    const { key } = METHODS.unlock.request.decode(message);
+    const deletion = METHODS.deleteRange.request.create({ key });
+    const command = requestCommand("deleteRange", METHODS.deleteRange.request.toBytes(deletion));
     this.calls.execute(call, command, ({ type }) => {
       if (type !== "deleteRange") return;
-      call.respond(unlockResponse.toBytes({ header: this.headers.at(this.store.revision) }));
+      call.respond(METHODS.unlock.response.toBytes({ header: this.headers.at(this.store.revision) }));
     });
   }
 }

@@ -1,28 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
-import { type MessageCodec, Status } from "@quorate/grpc";
+import { Status } from "@quorate/grpc";
 
-import {
-  campaignRequest,
-  campaignResponse,
-  compareMessage,
-  type LeaderKey,
-  leaderRequest,
-  leaderResponse,
-  leaseRevokeRequest,
-  leaseRevokeResponse,
-  lockRequest,
-  lockResponse,
-  proclaimRequest,
-  proclaimResponse,
-  resignRequest,
-  resignResponse,
-  txnRequestMessage,
-  txnResponseMessage,
-  unlockRequest,
-  unlockResponse,
-} from "../../wire/index.ts";
+import { compareMessage, type EtcdMethod, type LeaderKeyMessage, METHODS } from "../../wire/methods.ts";
 import { COMPARE_TARGET } from "../../wire/kv.ts";
 import { type EtcdClient, TestCluster } from "../harness.fixture.ts";
 import { deletionOf } from "./queue.ts";
@@ -41,11 +22,11 @@ after(() => cluster.close());
 
 function lock(client: EtcdClient, name: string, lease = "") {
   const request = { name: Buffer.from(name), lease };
-  return client.call("/v3lockpb.Lock/Lock", lockRequest, lockResponse, request);
+  return client.call(METHODS.lock, request);
 }
 
 function unlock(client: EtcdClient, key: Uint8Array) {
-  return client.call("/v3lockpb.Lock/Unlock", unlockRequest, unlockResponse, { key });
+  return client.call(METHODS.unlock, { key });
 }
 
 /** Resolves once the number of keys below `prefix` is `count`. */
@@ -55,7 +36,7 @@ async function keysBelow(prefix: string, count: number): Promise<void> {
 }
 
 function revoke(lease: string) {
-  return one.call("Lease/LeaseRevoke", leaseRevokeRequest, leaseRevokeResponse, { id: lease });
+  return one.call(METHODS.leaseRevoke, { id: lease });
 }
 
 test("a lock has one owner, and the next one is the client that has waited longest", async () => {
@@ -106,9 +87,9 @@ test("a client that stops waiting leaves the queue", async () => {
   const { id } = await one.grant(60);
   for (const lease of ["", id]) {
     const request = { name: Buffer.from("left"), lease };
-    const call = one.open("/v3lockpb.Lock/Lock", lockRequest, lockResponse);
+    const call = one.open(METHODS.lock);
     call.on("error", () => {});
-    call.write(lockRequest.create(request));
+    call.write(METHODS.lock.request.create(request));
     call.end();
     await keysBelow("left", 2);
     call.cancel();
@@ -120,9 +101,9 @@ test("a client that stops waiting leaves the queue", async () => {
 test("a call that was repeated with the same lease keeps the lock when the first one is cancelled", async () => {
   const owner = await lock(one, "again");
   const { id } = await one.grant(60);
-  const first = one.open("/v3lockpb.Lock/Lock", lockRequest, lockResponse);
+  const first = one.open(METHODS.lock);
   first.on("error", () => {});
-  first.write(lockRequest.create({ name: Buffer.from("again"), lease: id }));
+  first.write(METHODS.lock.request.create({ name: Buffer.from("again"), lease: id }));
   first.end();
   await keysBelow("again", 2);
   const { kvs } = await one.range(`again/${id}`);
@@ -138,20 +119,19 @@ test("a call that was repeated with the same lease keeps the lock when the first
   await unlock(one, key);
 });
 
-function election<Q, R>(method: string, q: MessageCodec<Q>, r: MessageCodec<R>) {
-  return (client: EtcdClient, request: Partial<Q>): Promise<R> =>
-    client.call(`/v3electionpb.Election/${method}`, q, r, request);
+function election<Q, R>(method: EtcdMethod<Q, R>) {
+  return (client: EtcdClient, request: Partial<Q>): Promise<R> => client.call(method, request);
 }
 
-const campaign = election("Campaign", campaignRequest, campaignResponse);
-const proclaim = election("Proclaim", proclaimRequest, proclaimResponse);
-const leaderOf = election("Leader", leaderRequest, leaderResponse);
-const resign = election("Resign", resignRequest, resignResponse);
+const campaign = election(METHODS.campaign);
+const proclaim = election(METHODS.proclaim);
+const leaderOf = election(METHODS.leader);
+const resign = election(METHODS.resign);
 
 test("an election has one leader, which all observers see", async () => {
   const name = Buffer.from("boss");
   await assert.rejects(leaderOf(one, { name }), { details: "election: no leader" });
-  const call = other.open("/v3electionpb.Election/Observe", leaderRequest, leaderResponse);
+  const call = other.open(METHODS.observe);
   const seen: string[] = [];
   let wake = (): void => {};
   call.on("data", ({ kv }) => {
@@ -159,7 +139,7 @@ test("an election has one leader, which all observers see", async () => {
     wake();
   });
   call.on("error", () => {});
-  call.write(leaderRequest.create({ name }));
+  call.write(METHODS.leader.request.create({ name }));
   const sees = async (value: string): Promise<void> => {
     while (seen.at(-1) !== value) await new Promise<void>((resolve) => (wake = resolve));
   };
@@ -170,7 +150,7 @@ test("an election has one leader, which all observers see", async () => {
   await proclaim(one, { leader: leader!, value: Buffer.from("a2") });
   await sees("a2");
   assert.equal(Buffer.from((await leaderOf(other, { name })).kv!.value).toString(), "a2");
-  const stale: LeaderKey = { ...leader!, rev: leader!.rev - 1 };
+  const stale: LeaderKeyMessage = { ...leader!, rev: leader!.rev - 1 };
   const notLeader = { code: Status.unknown, details: "election: not leader" };
   await assert.rejects(proclaim(one, { leader: stale, value: name }), notLeader);
   await resign(one, { leader: leader! });
@@ -193,6 +173,6 @@ test("a cancelled call that was executed after its retry does not free the lock 
   await retry;
   const targetUnion = { type: "modRevision", value: header!.revision } as const;
   const compare = [compareMessage.create({ key: Buffer.from(key), target: COMPARE_TARGET.mod, targetUnion })];
-  await one.call("KV/Txn", txnRequestMessage, txnResponseMessage, { compare, success: [deletionOf(key)] });
+  await one.call(METHODS.txn, { compare, success: [deletionOf(key)] });
   assert.equal((await one.range(key)).kvs[0]?.lease, lease);
 });

@@ -16,15 +16,7 @@ import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { COMPARE_TARGET, type KeyValue, SORT_ORDER, SORT_TARGET } from "../../wire/kv.ts";
 import { readRange } from "../../wire/kv-codecs.ts";
-import {
-  compareMessage,
-  deleteRangeRequestMessage,
-  putRequestMessage,
-  rangeRequestMessage,
-  type RequestOpMessage,
-  txnRequestMessage,
-} from "../../wire/kv-messages.ts";
-import { leaseGrantRequest, leaseRevokeRequest } from "../../wire/lease-messages.ts";
+import { compareMessage, METHODS, type RequestOpMessage } from "../../wire/methods.ts";
 import { type Calls, fail } from "../calls.ts";
 import { type Capacity } from "../capacity.ts";
 import { freshLeaseId } from "../leases.ts";
@@ -80,7 +72,7 @@ export class Queue {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     if (participant.lease !== "") return this.enter(call, participant, onOwner);
     const id = freshLeaseId();
-    const grant = leaseGrantRequest.toBytes({ ttl: LEASE_TTL, id });
+    const grant = METHODS.leaseGrant.request.toBytes({ ttl: LEASE_TTL, id });
     const withdraw = (): void => this.revoke(call, id);
     call.onCancel = withdraw;
     this.calls.execute(call, requestCommand("leaseGrant", grant), () => {
@@ -175,7 +167,7 @@ export class Queue {
     const own = this.keyOf(place);
     if (own === undefined || own.modRevision === place.putAt) return answer(own !== undefined);
     const key = bytesOf(place.key);
-    const put = putRequestMessage.create({ key, ignoreValue: true, ignoreLease: true });
+    const put = METHODS.put.request.create({ key, ignoreValue: true, ignoreLease: true });
     const command = requestCommand("txn", changeOf(key, place.revision, opOf("requestPut", put)));
     this.calls.execute(call, command, (result) => answer(result.type === "txn" && result.succeeded));
   }
@@ -186,12 +178,12 @@ export class Queue {
     const targetUnion = { type: "modRevision", value: putAt } as const;
     const isUnchanged = compareMessage.create({ key: bytesOf(key), target, targetUnion });
     const change = { compare: [isUnchanged], success: [deletionOf(key)], failure: [] };
-    this.calls.execute(call, requestCommand("txn", txnRequestMessage.toBytes(change)), () => {});
+    this.calls.execute(call, requestCommand("txn", METHODS.txn.request.toBytes(change)), () => {});
   }
 
   /** Revokes a lease that was granted just for this call. That also deletes the participant's key. */
   private revoke(call: ServerCall, id: string): void {
-    const command = requestCommand("leaseRevoke", leaseRevokeRequest.toBytes({ id }));
+    const command = requestCommand("leaseRevoke", METHODS.leaseRevoke.request.toBytes({ id }));
     this.calls.execute(call, command, () => {});
   }
 
@@ -219,18 +211,18 @@ export class Queue {
  * stays.
  */
 function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array {
-  const put = opOf("requestPut", putRequestMessage.create({ key, value, lease }));
-  const read = opOf("requestRange", rangeRequestMessage.create({ key }));
-  return txnRequestMessage.toBytes({ compare: [createdAt(key, 0)], success: [put], failure: [put, read] });
+  const put = opOf("requestPut", METHODS.put.request.create({ key, value, lease }));
+  const read = opOf("requestRange", METHODS.range.request.create({ key }));
+  return METHODS.txn.request.toBytes({ compare: [createdAt(key, 0)], success: [put], failure: [put, read] });
 }
 
 /** Encodes a transaction that performs `op` only if the key's create revision is still `revision`. */
 export function changeOf(key: Uint8Array, revision: number, op: RequestOpMessage): Uint8Array {
-  return txnRequestMessage.toBytes({ compare: [createdAt(key, revision)], success: [op], failure: [] });
+  return METHODS.txn.request.toBytes({ compare: [createdAt(key, revision)], success: [op], failure: [] });
 }
 
 export function deletionOf(key: Binary): RequestOpMessage {
-  return opOf("requestDeleteRange", deleteRangeRequestMessage.create({ key: bytesOf(key) }));
+  return opOf("requestDeleteRange", METHODS.deleteRange.request.create({ key: bytesOf(key) }));
 }
 
 type Request = NonNullable<RequestOpMessage["request"]>;

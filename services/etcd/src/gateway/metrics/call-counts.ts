@@ -1,9 +1,26 @@
 /** Counts calls by method, status and duration. */
 
-import { type CallObserver, type ServerCall, Status, type StatusCode } from "@quorate/grpc";
+import {
+  type CallObserver,
+  HEALTH_SCHEMA,
+  REFLECTION_PATHS,
+  type ServerCall,
+  Status,
+  type StatusCode,
+} from "@quorate/grpc";
 import { Buckets } from "@quorate/net/metrics";
 
-import { type MethodType, STREAMS } from "../method-types.ts";
+import { METHODS } from "../../wire/methods.ts";
+
+/** The kinds of gRPC method, named as in the `grpc_type` label of etcd's metrics. */
+const TYPES = {
+  unary: "unary",
+  client_streaming: "client_stream",
+  server_streaming: "server_stream",
+  bidi_streaming: "bidi_stream",
+} as const;
+
+type MethodType = (typeof TYPES)[keyof typeof TYPES];
 
 /** Counters of a method. */
 export interface MethodCounts {
@@ -98,7 +115,7 @@ export class CallCounts implements CallObserver {
 
   private meet(path: string): MethodCounts {
     const [, service = "", method = ""] = path.split("/");
-    const type = STREAMS.get(path) ?? "unary";
+    const type = typeOf(path);
     const handled = CODE_NAMES.map(() => 0);
     const durations = new Buckets(DURATION_BOUNDS);
     const [succeeded, failed] = [new Buckets(REQUEST_BOUNDS), new Buckets(REQUEST_BOUNDS)];
@@ -106,4 +123,10 @@ export class CallCounts implements CallObserver {
     this.byPath.set(path, counts);
     return counts;
   }
+}
+
+function typeOf(path: string): MethodType {
+  if (REFLECTION_PATHS.includes(path)) return "bidi_stream";
+  const schemas = [...Object.values(METHODS).map(({ schema }) => schema), ...HEALTH_SCHEMA.methods];
+  return TYPES[schemas.find(({ parent, name }) => path === `/${parent.typeName}/${name}`)?.methodKind ?? "unary"];
 }

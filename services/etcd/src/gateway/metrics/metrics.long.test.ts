@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { emptyMessage, hashKvRequest, hashKvResponse, statusResponse } from "../../wire/index.ts";
+import { METHODS } from "../../wire/methods.ts";
 import { TestCluster } from "../harness.fixture.ts";
 
 const QUOTA_BYTES = 8 << 20;
@@ -30,7 +30,7 @@ test("a store that is overwritten and compacted stays far below etcd's alert on 
     await client.compact(Math.max(...revisions), true);
   }
   assert.ok((await value("etcd_mvcc_db_total_size_in_bytes")) < QUOTA_BYTES / 2);
-  const { dbSize } = await client.call("Maintenance/Status", emptyMessage, statusResponse, {});
+  const { dbSize } = await client.call(METHODS.status, {});
   assert.ok(dbSize < QUOTA_BYTES / 2, `${dbSize} bytes`);
 });
 
@@ -41,7 +41,7 @@ test("leases, requests and hashes are counted", async (t) => {
   const { revision } = (await client.put("key", "value")).header!;
   await assert.rejects(client.put("", ""));
   await client.compact(revision, true);
-  const hashAt = (at: number) => client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, { revision: at });
+  const hashAt = (at: number) => client.call(METHODS.hashKV, { revision: at });
   // The compacted revision itself is still readable, so it has a hash.
   assert.equal((await hashAt(revision)).hash, (await hashAt(0)).hash);
   await assert.rejects(hashAt(revision - 1), /has been compacted/);

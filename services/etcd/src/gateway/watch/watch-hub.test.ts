@@ -8,7 +8,7 @@ import { requestCommand } from "../../state/commands.ts";
 import { Segment } from "../../state/segment.ts";
 import { EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
-import { compactionRequestMessage, deleteRangeRequestMessage, putRequestMessage } from "../../wire/index.ts";
+import { METHODS } from "../../wire/methods.ts";
 import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
 import { WatchHub } from "./watch-hub.ts";
 
@@ -58,15 +58,15 @@ function setUp(store = new EtcdStore()) {
     hub,
     settled: () => settled,
     put: (key: string, value = "") => {
-      const request = putRequestMessage.create({ key: bytesOf(key), value: Buffer.from(value) });
-      apply("put", putRequestMessage.toBytes(request));
+      const request = METHODS.put.request.create({ key: bytesOf(key), value: Buffer.from(value) });
+      apply("put", METHODS.put.request.toBytes(request));
     },
     remove: (key: string, rangeEnd = "") => {
-      const request = deleteRangeRequestMessage.create({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) });
-      apply("deleteRange", deleteRangeRequestMessage.toBytes(request));
+      const request = METHODS.deleteRange.request.create({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) });
+      apply("deleteRange", METHODS.deleteRange.request.toBytes(request));
     },
     compact: (revision: number) => {
-      apply("compact", compactionRequestMessage.toBytes({ revision, physical: false }));
+      apply("compact", METHODS.compact.request.toBytes({ revision, physical: false }));
     },
   };
 }

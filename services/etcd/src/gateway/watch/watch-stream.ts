@@ -13,7 +13,7 @@ import { type Events } from "../../state/changes.ts";
 import { FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { binaryOf, NO_END } from "../../wire/binary.ts";
-import { type WatchCreateRequest, watchRequest, type WatchResponse, watchResponse } from "../../wire/watch-messages.ts";
+import { METHODS, type WatchCreateRequest, type WatchResponse } from "../../wire/methods.ts";
 import { type Callers } from "../auth/callers.ts";
 import { StreamUser } from "../auth/stream-user.ts";
 import { CODE_NAMES } from "../metrics/call-counts.ts";
@@ -152,7 +152,7 @@ export class WatchStream implements StreamHandler {
   }
 
   private onRequest(message: Buffer): void {
-    const { requestUnion: request } = watchRequest.decode(message);
+    const { requestUnion: request } = METHODS.watch.request.decode(message);
     switch (request?.type) {
       case "createRequest":
         return this.create(request.value);
@@ -305,7 +305,7 @@ export class WatchStream implements StreamHandler {
   private send(response: Partial<WatchResponse>): void {
     const { headers, store } = this.options;
     const header = headers.at(store.revision);
-    const bytes = watchResponse.toBytes(watchResponse.create({ header, ...response }));
+    const bytes = METHODS.watch.response.toBytes(METHODS.watch.response.create({ header, ...response }));
     if (this.queued === undefined) this.call.send(bytes);
     else this.queued.push(bytes);
   }

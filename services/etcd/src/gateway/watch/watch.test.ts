@@ -2,15 +2,8 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import {
-  bytesOf,
-  putRequestMessage,
-  txnRequestMessage,
-  txnResponseMessage,
-  watchRequest,
-  type WatchResponse,
-  watchResponse,
-} from "../../wire/index.ts";
+import { bytesOf } from "../../wire/index.ts";
+import { METHODS, type WatchResponse } from "../../wire/methods.ts";
 import { type EtcdClient, type Member, TestCluster, type WatchClient } from "../harness.fixture.ts";
 
 let cluster: TestCluster;
@@ -191,7 +184,7 @@ function txnOf(count: number, bytes: number) {
   const value = Buffer.alloc(bytes, "v");
   return {
     success: Array.from({ length: count }, (_, i) => ({
-      request: { type: "requestPut" as const, value: putRequestMessage.create({ key: bytesOf(`big${i}`), value }) },
+      request: { type: "requestPut" as const, value: METHODS.put.request.create({ key: bytesOf(`big${i}`), value }) },
     })),
   };
 }
@@ -205,8 +198,8 @@ test("a large revision is sent in one response, or in fragments on request", asy
   await pieces.response();
   // The second response also carries the keys' previous values, so it exceeds the limit of 2 MiB.
   const request = txnOf(10, 150_000);
-  await client.call("KV/Txn", txnRequestMessage, txnResponseMessage, request);
-  await client.call("KV/Txn", txnRequestMessage, txnResponseMessage, request);
+  await client.call(METHODS.txn, request);
+  await client.call(METHODS.txn, request);
   assert.equal((await whole.response()).events.length, 10);
   assert.equal((await whole.response()).events.length, 10);
   assert.equal((await pieces.response()).events.length, 10);
@@ -215,7 +208,7 @@ test("a large revision is sent in one response, or in fragments on request", asy
   assert.equal(first.fragment, true);
   assert.equal(second.fragment, false);
   assert.equal(first.events.length + second.events.length, 10);
-  assert.ok(watchResponse.toBytes(first).length < 2 << 20);
+  assert.ok(METHODS.watch.response.toBytes(first).length < 2 << 20);
 });
 
 test("a progress request is answered at once with the revision if no events are pending", async () => {
@@ -309,9 +302,9 @@ test("watchers are removed with their stream, however it ends", async () => {
   const cancelled = watching();
   cancelled.create("x");
   await cancelled.response();
-  const broken = client.open("Watch/Watch", { ...watchRequest, toBytes }, watchResponse);
-  function toBytes(request: Parameters<typeof watchRequest.toBytes>[0]): Buffer {
-    return request.requestUnion === undefined ? Buffer.of(0x0a, 0x7f) : watchRequest.toBytes(request);
+  const broken = client.open({ ...METHODS.watch, request: { ...METHODS.watch.request, toBytes } });
+  function toBytes(request: Parameters<typeof METHODS.watch.request.toBytes>[0]): Buffer {
+    return request.requestUnion === undefined ? Buffer.of(0x0a, 0x7f) : METHODS.watch.request.toBytes(request);
   }
   const failed = new Promise((resolve) => broken.on("error", resolve));
   const created = new Promise((resolve) => broken.once("data", resolve));
