@@ -7,6 +7,8 @@ import { type DescMessage, fromJson, type JsonObject, type JsonValue, toBinary, 
 
 import { decode, ProtobufError } from "./decode.ts";
 
+/** The library rejects messages that are nested 100 deep. In JSON, each of them may also be inside a list. */
+const MAX_DEPTH = 200;
 /**
  * Matches an escape, a quotation mark or a number. We do not match whole strings, because such a pattern would overflow
  * the stack on a string with many escapes.
@@ -25,14 +27,28 @@ export function jsonOfBinary(schema: DescMessage, bytes: Uint8Array): JsonObject
 /**
  * Encodes a message that is given as parsed JSON. Fields may have their names from the .proto file or in lowerCamelCase,
  * and numbers may stand for strings and names. Unknown members are ignored.
- * @throws ProtobufError if a value has the wrong type.
+ * @throws ProtobufError if a value has the wrong type, or is not a name of its enum.
  */
 export function binaryOfJson(schema: DescMessage, json: unknown): Buffer {
   try {
-    return Buffer.from(toBinary(schema, fromJson(schema, json as JsonValue, { ignoreUnknownFields: true })));
+    return Buffer.from(toBinary(schema, fromJson(schema, knownIn(schema, json, MAX_DEPTH) as JsonValue)));
   } catch (error) {
     throw new ProtobufError(error);
   }
+}
+
+/**
+ * Removes the members that the schema does not have. The library's own option for this also ignores unknown names of enums,
+ * so that a mistyped target of a comparison would compare something else.
+ */
+function knownIn(schema: DescMessage | undefined, json: unknown, depth: number): unknown {
+  if (schema === undefined || typeof json !== "object" || json === null || depth === 0) return json;
+  if (Array.isArray(json)) return json.map((item) => knownIn(schema, item, depth - 1));
+  const known = Object.entries(json).flatMap(([key, value]) => {
+    const field = schema.fields.find(({ name, jsonName }) => key === name || key === jsonName);
+    return field === undefined ? [] : [[key, knownIn(field.message, value, depth - 1)]];
+  });
+  return Object.fromEntries(known);
 }
 
 /**

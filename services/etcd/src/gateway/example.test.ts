@@ -74,7 +74,7 @@ test("the messages can be imported without the gateway and the host", async () =
     const code = await readFile(file, "utf8");
     for (const [, specifier = ""] of code.matchAll(/from "([^"]+)"/g)) {
       if (specifier.startsWith(".")) await visit(path.join(path.dirname(file), specifier));
-      else assert.ok(["@quorate/grpc", "@quorate/kernel"].includes(specifier), specifier);
+      else assert.match(specifier, /^@(quorate\/(grpc|kernel)$|bufbuild\/protobuf)/);
     }
   };
   await visit(path.join(root, "dist/wire/index.js"));

@@ -40,6 +40,12 @@ test("malformed bytes and malformed JSON throw the error that ends only their ca
   assert.throws(() => binaryOfJson(txn.schema.input, { compare: 1 }), ProtobufError);
 });
 
+test("JSON may have unknown members, but no unknown name of an enum", () => {
+  const bytes = binaryOfJson(txn.schema.input, { new: 1, compare: [{ target: "MOD", new: {} }] });
+  assert.deepEqual(jsonOfBinary(txn.schema.input, bytes), { compare: [{ target: "MOD" }] });
+  assert.throws(() => binaryOfJson(txn.schema.input, { compare: [{ target: "MOD_REVISION" }] }), ProtobufError);
+});
+
 test("the client may repeat reads, but not writes", () => {
   const isRead = (name: keyof typeof METHODS) => METHODS[name].isRead;
   assert.ok((["range", "watch", "leaseTimeToLive", "memberList", "authenticate"] as const).every(isRead));
