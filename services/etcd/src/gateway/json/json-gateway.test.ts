@@ -158,7 +158,7 @@ test("deep and wide JSON is rejected before it is converted, and the member cont
   const many = /a request may contain at most 50000 JSON values: split it/;
   const bodies = [
     ["kv/txn", nested('{"success":[{"request_txn":', "}]}", 1000), /maximum recursion depth/],
-    ["kv/range", `{"key":${nested("[", "]", 40_000)}}`, /key is not a string/],
+    ["kv/range", `{"key":${nested("[", "]", 40_000)}}`, /cannot decode field etcdserverpb.RangeRequest.key from JSON/],
     ["kv/range", `{"key":${nested("[", "]", 200_000)}}`, many],
     ["kv/range", nested('{"a":', "}", 200_000), many],
     ["kv/txn", `{"compare":[${"{},".repeat(200_000)}{}]}`, many],
