@@ -11,11 +11,11 @@ import { Authority } from "@quorate/testkit/authority";
 
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType } from "../http2/protocol.ts";
-import { bytes, message, type MessageCodec, Status } from "../index.ts";
+import { Status } from "../index.ts";
 import { GrpcConnection, type GrpcTls } from "./connection.ts";
 import { framed } from "./framing.ts";
 
-const load: MessageCodec<{ readonly data: Uint8Array }> = message("demo.Load", { data: bytes(1) });
+const load = { toBytes: ({ data }: { data: Uint8Array }) => data, decode: (data: Uint8Array) => ({ data }) };
 const METHOD = { path: "/demo.Loads/Call", request: load, response: load };
 const ONE = { data: Buffer.from("one") };
 
