@@ -13,7 +13,7 @@ import type { LockRequest } from "./service.ts";
 
 /** The key under which the client keeps its own data. An application cannot write there. */
 export const RESERVED = "__quorate";
-export const LOCKS: string = `${RESERVED}/locks/v1/`;
+const LOCKS = `${RESERVED}/locks/v1/`;
 /**
  * The beginning of a shared entry's name. It sorts after the other modes, and after the hexadecimal names of `etcdctl lock`, so
  * all entries that are not shared lie in one range.

@@ -26,16 +26,16 @@ type Client = Readonly<Record<Load["call"], (name: string) => Promise<unknown>>>
 const CLIENTS = 4;
 
 const [library, project = "", addresses = ""] = process.argv.slice(2);
-const require = createRequire(path.join(project, "package.json"));
+const load = createRequire(path.join(project, "package.json"));
 const nothing = async (): Promise<void> => {};
 
 function quorate(): Client {
-  const q = require("quorate").connect(addresses);
+  const q = load("quorate").connect(addresses);
   return { lock: (name) => q.lock(name, nothing), put: (key) => q.put(key, "value") };
 }
 
 function redlock(): Client {
-  const [Redis, { default: Redlock }] = [require("ioredis"), require("redlock")];
+  const [Redis, { default: Redlock }] = [load("ioredis"), load("redlock")];
   const servers = addresses.split(",").map((address) => new Redis(address));
   const locks = new Redlock(servers);
   return { lock: (name) => locks.using([name], 10_000, nothing), put: (key) => servers[0].set(key, "value") };
@@ -55,5 +55,5 @@ async function measure({ call, callers, name, ms }: Load): Promise<Measured> {
   return { perSecond: (1000 * calls) / (performance.now() - startMs), clientUs: (user + system) / calls };
 }
 
-process.on("message", (load: Load) => void measure(load).then((measured) => process.send!(measured)));
+process.on("message", (given: Load) => void measure(given).then((measured) => process.send!(measured)));
 process.on("disconnect", () => process.exit());

@@ -23,7 +23,7 @@ import { Writer } from "@quorate/kernel";
 import type { UnaryMethod } from "./endpoints.ts";
 
 /** One key, or with `rangeEnd` all keys from `key` up to that one. */
-export interface Span {
+interface Span {
   readonly key: Binary;
   readonly rangeEnd?: Binary;
 }
