@@ -1,6 +1,6 @@
 /**
  * Fifty callers in three processes issue invoice numbers under the README's lock, from the packed package, while servers and instances
- * are killed and frozen. No number may come twice. `QUORATE_INVOICES` is the number of invoices (2,000).
+ * are killed and frozen. No number may come twice. `QUORATE_TEST_INVOICES` is the number of invoices (2,000).
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +16,7 @@ import { connect } from "quorate";
 
 import { InstalledPackage } from "./installed-package.ts";
 
-const INVOICES = Number(process.env["QUORATE_INVOICES"] ?? 2000);
+const INVOICES = Number(process.env["QUORATE_TEST_INVOICES"] ?? 2000);
 /** The number of invoices between two faults. Even a short run meets each kind of fault twice. */
 const STRETCH = Math.min(1000, Math.ceil(INVOICES / 12));
 const CALLERS = [17, 17, 16];
