@@ -20,6 +20,7 @@ declare -A recipes=(
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
+  [etcd-load]="etcd_load_from_source trixie $(git hash-object tests/go/etcd_load.go)" # For the table of faults.
   [etcd-tests]="etcd_tests_from_source bookworm"
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4 ws@8"
@@ -66,7 +67,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
+on_request=(etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
 on_request+=({mariadb,mysql,postgres}-{oldest,newest})
 
 debian_packages=(
@@ -178,6 +179,14 @@ hashicorp_raft_from_source() {
   use_debian_suite "$1" deb
   unpack_go_packages golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
   run_go build -o member "$root/bench/hashicorp-raft/main.go"
+  rm -r apt usr
+}
+
+# Builds tests/go/etcd_load.go with etcd's Go client. The second argument forces a rebuild when the source changes.
+etcd_load_from_source() {
+  use_debian_suite "$1" deb
+  unpack_go_packages golang-etcd-server-dev
+  run_go build -o load "$root/tests/go/etcd_load.go"
   rm -r apt usr
 }
 

@@ -118,6 +118,16 @@ export class Hosts {
     ip(`link set ${host}-peers nomaster`);
   }
 
+  /** Undoes {@link isolate} for one host. */
+  reconnect(host: string): void {
+    ip(`link set ${host}-peers master peers`);
+  }
+
+  /** While a host is not reachable, a client's attempt to connect to it fails at once. */
+  setReachable(host: string, isReachable: boolean): void {
+    ip(`route ${isReachable ? "delete" : "add"} unreachable ${this.clientAddress(host)}`);
+  }
+
   /** Drops the packets of more than 1,400 bytes between a host and the others, as a wrong MTU on the path does. */
   dropLargePackets(host: string): void {
     // Turn off segmentation offload. The kernel would otherwise pass several segments as one packet, which bypasses the

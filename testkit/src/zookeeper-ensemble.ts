@@ -145,7 +145,7 @@ export class Ensemble extends Servers<number> {
    * @param jvmFlags - The flags that `zkServer.sh` would take from `SERVER_JVMFLAGS`.
    */
   launch(id: number, jvmFlags: readonly string[] = []): void {
-    const command = [...commandOf(this.apache, this.command, jvmFlags), this.file(id)];
+    const command = [...zookeeperCommand(this.apache, this.command, jvmFlags), this.file(id)];
     this.add(id, this.spawn(id, command, { SERVER_JVMFLAGS: jvmFlags.join(" ") }));
   }
 
@@ -223,7 +223,7 @@ export class Ensemble extends Servers<number> {
 }
 
 /** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
-function commandOf(apache: EnsembleOptions["apache"], quorate: string, jvmFlags: readonly string[]): readonly string[] {
+export function zookeeperCommand(apache: EnsembleOptions["apache"], quorate: string = COMMAND, jvmFlags: readonly string[] = []): readonly string[] {
   if (apache === undefined) return [process.execPath, quorate, "zookeeper"];
   const jars = {
     "3.4": () => [peerFile("zookeeper-3.4", "usr/share/java/zookeeper.jar"), ...LOG_JARS],

@@ -10,6 +10,7 @@ import { DatabaseProcess } from "./database-process.ts";
 const SERVERS = "/usr/lib/postgresql";
 /** Deadline for the first start and for a failover, which has to wait until the old primary's lease expires. */
 const LONG_MS = 90_000;
+const SHORT_TIMEOUTS = { ttl: 20, loop_wait: 1, retry_timeout: 5 };
 
 export interface Member {
   readonly Member: string;
@@ -25,8 +26,11 @@ export class Replica {
   readonly config: string;
   private readonly process = new DatabaseProcess("postgres");
 
-  /** @param store - The section of the configuration that names etcd or ZooKeeper. */
-  constructor(host: string, number: number, store: object) {
+  /**
+   * @param store - The section of the configuration that names etcd or ZooKeeper.
+   * @param timeouts - The timeouts that differ from Patroni's defaults.
+   */
+  constructor(host: string, number: number, store: object, timeouts: object = SHORT_TIMEOUTS) {
     this.name = `pg${number}`;
     const { directory } = this.process;
     this.config = path.join(directory, "patroni.json");
@@ -38,7 +42,7 @@ export class Replica {
       restapi: { listen: api, connect_address: api },
       ...store,
       bootstrap: {
-        dcs: { ttl: 20, loop_wait: 1, retry_timeout: 5 },
+        dcs: timeouts,
         initdb: [{ encoding: "UTF8" }, { locale: "C" }],
         pg_hba: ["host all all 127.0.0.0/8 trust", "host replication all 127.0.0.0/8 trust"],
       },
