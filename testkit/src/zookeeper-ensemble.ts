@@ -223,7 +223,11 @@ export class Ensemble extends Servers<number> {
 }
 
 /** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
-export function zookeeperCommand(apache: EnsembleOptions["apache"], quorate: string = COMMAND, jvmFlags: readonly string[] = []): readonly string[] {
+export function zookeeperCommand(
+  apache: EnsembleOptions["apache"],
+  quorate: string = COMMAND,
+  jvmFlags: readonly string[] = [],
+): readonly string[] {
   if (apache === undefined) return [process.execPath, quorate, "zookeeper"];
   const jars = {
     "3.4": () => [peerFile("zookeeper-3.4", "usr/share/java/zookeeper.jar"), ...LOG_JARS],

@@ -5,7 +5,7 @@
 
 import { type CallOptions, pause, QuorateError } from "@quorate/calls";
 import type { ReplicaResponse } from "@quorate/consensus";
-import type { Group, ReadLevel } from "@quorate/host/portable";
+import { DISK_HANGS, type Group, type ReadLevel } from "@quorate/host/portable";
 
 import { type Applier, resultLost } from "./applier.ts";
 import { type Call, Calls } from "./calls.ts";
@@ -59,6 +59,7 @@ export class Requests {
   get fault(): string | undefined {
     const { group, applier } = this;
     if (group.fault !== "") return group.fault;
+    if (group.isDiskStalled) return DISK_HANGS;
     if (group.isMachineStalled) return "the state machine of this member has made no progress for several seconds";
     if (applier.isRestoring) return RESTORING;
     return this.isJoining ? "this member is still catching up, and does not vote yet" : undefined;

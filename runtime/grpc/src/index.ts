@@ -1,5 +1,6 @@
 export { type CallHandler, type Route, type ServerCall, type StreamHandler, type UnaryHandler } from "./server/call.ts";
 export { type CallObserver, GrpcServer, type GrpcServerOptions } from "./server/server.ts";
+export { parseTimeout } from "./server/deadlines.ts";
 export { Status, type StatusCode } from "./server/status.ts";
 export { defaultLimits, type Http2Limits } from "./http2/limits.ts";
 export type { HttpRequest, HttpResponse } from "./http2/plain-request.ts";

@@ -9,6 +9,7 @@ export { StorageError } from "@quorate/storage";
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "./core/backup-frames.ts";
 export { transferLeadership } from "./core/group/transfer.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
+export { DISK_HANGS } from "./core/stall-watch.ts";
 export { publicError } from "./core/public-error.ts";
 export {
   firstState,

@@ -2,6 +2,7 @@ import { file, oneOf, type Setting, type SettingTable, toggle, wholeNumber } fro
 
 export interface ZooKeeperSettings {
   readonly zookeeperTickMs: number;
+  readonly zookeeperSyncLimit: number;
   readonly zookeeperMinSessionMs: number;
   readonly zookeeperMaxSessionMs: number;
   readonly zookeeperLocalSessions: "off" | "on" | "upgraded";
@@ -49,10 +50,16 @@ const MAX_INT = 2 ** 31 - 1;
 
 export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperTickMs: time(
-    "ZooKeeper's tickTime; a server closes its connections after one tick without a leader",
+    "ZooKeeper's tickTime; a server accepts no new clients after one tick without a leader",
     2000,
     1,
   ),
+  zookeeperSyncLimit: {
+    argument: "<ticks>",
+    description: "ZooKeeper's syncLimit; a server closes its connections after this many ticks without a leader",
+    ...wholeNumber("a number of ticks", 1, MAX_INT),
+    fallback: 5,
+  },
   zookeeperMinSessionMs: time("shortest timeout of a ZooKeeper session; 0 for 2 ticks", 0),
   zookeeperMaxSessionMs: time("longest timeout of a ZooKeeper session; 0 for 20 ticks", 0),
   zookeeperLocalSessions: {

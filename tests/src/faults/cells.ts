@@ -1,14 +1,9 @@
 /** The cells of the table of faults. They are a sample of all combinations, small enough to run in about half an hour. */
 
-import type { CLIENTS } from "./clients.ts";
-import type { FAULTS, REACHES } from "./faults.ts";
+import type { ClientName } from "./clients.ts";
+import type { FaultName, ReachName } from "./faults.ts";
 
-export type Cell = readonly [
-  client: keyof typeof CLIENTS,
-  fault: keyof typeof FAULTS,
-  reach: keyof typeof REACHES,
-  seconds: number,
-];
+export type Cell = readonly [client: ClientName, fault: FaultName, reach: ReachName, seconds: number];
 
 export const CELLS: readonly Cell[] = [
   ["go", "kill", "follower", 5],

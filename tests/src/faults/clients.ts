@@ -39,7 +39,17 @@ const START_MS = 180_000;
 const CALL_EVERY_MS = 200;
 const SESSION_MS = 30_000;
 
-export const CLIENTS = {
+export type ClientName =
+  | "go"
+  | "go-patient"
+  | "go-serializable"
+  | "go-watchers"
+  | "patroni"
+  | "kubernetes"
+  | "kazoo"
+  | "curator";
+
+export const CLIENTS: Readonly<Record<ClientName, Client>> = {
   go: go("etcd's Go client, with all members, deadlines of 10 s, a watch, and an election in a session of 15 s", "all"),
   "go-patient": go("The same with only one member, and deadlines of 60 s", "one", "-deadline=60s"),
   "go-serializable": go(
@@ -63,7 +73,10 @@ export const CLIENTS = {
     choosesOne: false,
     start: startKubernetes,
   },
-  kazoo: zookeeper("kazoo, with a session of 30 s and no retries", ["/usr/bin/python3", source("python/kazoo_load.py")]),
+  kazoo: zookeeper("kazoo, with a session of 30 s and no retries", [
+    "/usr/bin/python3",
+    source("python/kazoo_load.py"),
+  ]),
   curator: zookeeper("Curator, with a session of 30 s, three retries, and a leader latch", [
     "java",
     "-XX:TieredStopAtLevel=1",
@@ -71,7 +84,7 @@ export const CLIENTS = {
     "/usr/share/java/*",
     source("java/CuratorLoad.java"),
   ]),
-} as const satisfies Record<string, Client>;
+};
 
 function go(description: string, knows: "all" | "one", ...flags: readonly string[]): Client {
   const start: Client["start"] = (members, subject) => {
@@ -116,7 +129,9 @@ async function startKubernetes(members: Members): Promise<RunningClient> {
   await scheduler.until("the scheduler leads", () => /acquired lease/i.test(scheduler.stderr), START_MS);
   let count = 0;
   const create = (): Promise<number> =>
-    plane.request("POST", "/api/v1/namespaces/default/configmaps?timeout=10s", { metadata: { name: `map-${count++}` } });
+    plane.request("POST", "/api/v1/namespaces/default/configmaps?timeout=10s", {
+      metadata: { name: `map-${count++}` },
+    });
   return callSteadily(
     create,
     () => Number(scheduler.isEnded),

@@ -15,7 +15,9 @@ export interface Fault {
 /** The time between the snapshots of two volumes. */
 const SNAPSHOTS_APART_MS = 3000;
 
-export const FAULTS = {
+export type FaultName = "kill" | "pause" | "cut" | "stall" | "firewall" | "restore";
+
+export const FAULTS: Readonly<Record<FaultName, Fault>> = {
   kill: { description: "The process gets SIGKILL, and is started again afterwards", begin: kill },
   pause: {
     description: "The process gets SIGSTOP, so its connections stay open",
@@ -24,7 +26,10 @@ export const FAULTS = {
       return () => victims.forEach((name) => members.process(name).resume());
     },
   },
-  cut: { description: "All packets between the member and its peers are lost, while clients still reach it", begin: cut },
+  cut: {
+    description: "All packets between the member and its peers are lost, while clients still reach it",
+    begin: cut,
+  },
   stall: {
     description: "The member's file system is frozen, so its writes do not complete",
     begin: async (members, victims) => {
@@ -58,7 +63,7 @@ export const FAULTS = {
       return start;
     },
   },
-} as const satisfies Record<string, Fault>;
+};
 
 interface Target {
   readonly victims: readonly string[];
@@ -73,7 +78,9 @@ export interface Reach {
   target(leader: string, followers: readonly string[]): Target;
 }
 
-export const REACHES = {
+export type ReachName = "follower" | "leader" | "majority" | "all" | "lone";
+
+export const REACHES: Readonly<Record<ReachName, Reach>> = {
   follower: {
     description: "One follower of three members",
     size: 3,
@@ -99,7 +106,7 @@ export const REACHES = {
     size: 1,
     target: (leader) => ({ victims: [leader], subject: leader }),
   },
-} as const satisfies Record<string, Reach>;
+};
 
 async function kill(members: Members, victims: readonly string[]): Promise<() => void> {
   await Promise.all(victims.map((name) => members.kill(name)));

@@ -14,7 +14,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { CELLS, nameOf } from "./cells.ts";
 import { CLIENTS, type RunningClient } from "./clients.ts";
-import { FAULTS, type Reach, REACHES } from "./faults.ts";
+import { FAULTS, REACHES } from "./faults.ts";
 import { type CellResult, type Seen, seenIn, verdictOf } from "./results.ts";
 import type { Members } from "./servers.ts";
 
@@ -30,7 +30,7 @@ const SAMPLE_MS = 50;
 const [cellName, command] = process.argv.slice(2);
 const [clientName, faultName, reachName, seconds] = CELLS.find((cell) => nameOf(cell) === cellName)!;
 const client = CLIENTS[clientName];
-const reach: Reach = REACHES[reachName];
+const reach = REACHES[reachName];
 
 interface Side {
   readonly members: Members;

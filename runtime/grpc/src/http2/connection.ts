@@ -71,8 +71,6 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly streams: OpenStreams;
   /** The highest stream id that the client has opened. */
   private lastId = 0;
-  /** The highest id of a stream that may have had an effect. */
-  private processedId = 0;
   /** The highest stream id that the client had opened before the current chunk of input arrived. */
   private earlierId = 0;
   /** Whether the client's first SETTINGS frame has arrived. No other frame may precede it. */
@@ -138,40 +136,12 @@ export class Http2Connection implements FrameSink, StreamOwner {
     }
   }
 
-  /** Whether the client has not opened any stream yet. */
-  get isUnused(): boolean {
-    return this.lastId === 0;
-  }
-
   /** Asks the client to open no more streams, and closes the connection after the open ones have ended. */
   shutdown(): void {
     if (this.shutdownState !== "no" || !this.reading) return;
     this.shutdownState = "announced";
     this.goaway(0x7fffffff, Http2Code.noError, "");
     this.outbound.frame(frameType.ping, 0, 0, shutdownPing);
-  }
-
-  markProcessed({ id }: Http2Stream): void {
-    if (id > this.processedId) this.processedId = id;
-  }
-
-  /**
-   * Sends a final GOAWAY that names the last processed stream (RFC 9113 §6.8). The streams up to that one go on, and the
-   * client repeats all later ones elsewhere.
-   */
-  turnAway(stream: Http2Stream, reason: string): void {
-    this.lastId = Math.min(this.lastId, this.processedId);
-    this.goaway(this.lastId, Http2Code.noError, reason);
-    // A GOAWAY does not cover a stream that a later one has overtaken.
-    if (stream.id <= this.lastId) stream.reset(Http2Code.refusedStream);
-    // A stream that is turned away as it opens is not listed yet.
-    for (const each of new Set([stream, ...this.streams.values()])) {
-      if (each.id <= this.lastId || each.closed) continue;
-      each.close();
-      each.onReset(Http2Code.refusedStream);
-    }
-    this.shutdownState = "final";
-    if (this.streams.size === 0 && this.reading) this.leave();
   }
 
   /** Closes the connection with a GOAWAY; open streams are cancelled. */

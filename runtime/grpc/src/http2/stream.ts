@@ -22,12 +22,6 @@ export interface StreamOwner {
   partialBytes: number;
   /** Removes a stream that has closed from the connection's open streams. */
   onStreamClosed(stream: Http2Stream): void;
-  /** Records that a stream may have had an effect, so that no GOAWAY tells the client to repeat it. */
-  markProcessed(stream: Http2Stream): void;
-  /** Closes a stream that has had no effect, and tells the client to repeat it on another connection. */
-  turnAway(stream: Http2Stream, reason: string): void;
-  /** Asks the client to open no more streams. */
-  shutdown(): void;
 }
 
 /** A stream opened by the client; subclasses handle its events. */

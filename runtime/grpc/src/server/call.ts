@@ -81,30 +81,6 @@ export interface ServerCall {
   respond(bytes: Uint8Array, start?: number, end?: number): void;
   /** Ends the call with a status. Ignored after the call has ended. */
   finish(code: StatusCode, message?: string): void;
-  /**
-   * Ends the call with a GOAWAY, which promises that the call was not processed, and that the connection takes no more.
-   * gRPC clients then repeat the call once on another connection, even a write. Calls that did not arrive over gRPC lack
-   * this method.
-   *
-   * @param reason - Text that some clients add to their error if the repetition fails too.
-   * @returns False, without any effect, if the handler has already returned from the call's first message.
-   */
-  turnAway?(reason: string): boolean;
-  /**
-   * Lets a call stay unprocessed after its handler has returned, so that it can still be turned away later. The
-   * client is asked to send its further calls over another connection.
-   *
-   * @returns Undefined, without any effect, if the handler has already returned or has sent headers.
-   */
-  postpone?(): Postponed | undefined;
-}
-
-/** A call that {@link ServerCall.postpone} has set aside. */
-export interface Postponed {
-  /** The time that was left until the client's deadline, in milliseconds. It is infinite if there is none. */
-  readonly remainingMs: number;
-  /** Declares that the call may now have an effect. Call this before you go on with it. */
-  resume(): void;
 }
 
 /** Receives the messages of a streaming call. */
@@ -170,9 +146,6 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   /** When the first byte of the incomplete message arrived. */
   private partialSince = 0;
   private headersSent = false;
-  /** Whether the handler has dealt with a request message, so that the call may have had an effect. */
-  private isProcessed = false;
-  private isPostponed = false;
   /** The status was sent or queued. */
   private ended = false;
 
@@ -262,24 +235,6 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     this.owner.outbound.end(this, trailers);
   }
 
-  turnAway(reason: string): boolean {
-    if (this.ended || this.isProcessed) return false;
-    this.settle(Status.unavailable);
-    this.owner.turnAway(this, reason);
-    return true;
-  }
-
-  postpone(): Postponed | undefined {
-    if (this.ended || this.isProcessed || this.headersSent) return undefined;
-    this.isPostponed = true;
-    this.owner.shutdown();
-    const resume = (): void => {
-      this.isPostponed = false;
-      this.markProcessed();
-    };
-    return { remainingMs: this.deadlineAt - performance.now(), resume };
-  }
-
   /** Starts the deadline timer if the call has a timeout. For a streaming call, it also invokes the handler. */
   begin(timeoutMs: number): void {
     if (timeoutMs < Number.POSITIVE_INFINITY) this.host.deadlines.add(this, timeoutMs);
@@ -331,7 +286,6 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     } catch (error) {
       this.onThrown(error);
     }
-    this.markProcessed();
   }
 
   onReset(_code: number): void {
@@ -386,13 +340,6 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     } catch (error) {
       this.onThrown(error);
     }
-    this.markProcessed();
-  }
-
-  private markProcessed(): void {
-    if (this.isPostponed) return;
-    this.isProcessed = true;
-    this.owner.markProcessed(this);
   }
 
   /**

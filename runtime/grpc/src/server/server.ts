@@ -75,10 +75,9 @@ export interface GrpcServerOptions {
   readonly onError?: (error: unknown) => void;
   /**
    * Decides when the handshake of a new HTTP/2 connection is answered. Until `answer` is called, a gRPC client does not
-   * consider the connection ready, and sends its calls elsewhere. By default it is answered at once. With `idleMs`, the
-   * client is asked to reconnect unless it makes a call within that time.
+   * consider the connection ready, and sends its calls elsewhere. By default it is answered at once.
    */
-  readonly admit?: (socket: Socket, answer: (idleMs?: number) => void) => void;
+  readonly admit?: (socket: Socket, answer: () => void) => void;
   /** Receives connections that are not HTTP/2, with the bytes read so far. Without it they are closed. */
   readonly onHttp1?: (connection: Incoming, first: Buffer) => void;
   /** Receives HTTP/2 requests that are not gRPC. Without it they get status 415. */
@@ -191,7 +190,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
 
   onHttp2(incoming: Incoming, chunk: Buffer, offset: number): void {
     const { socket } = incoming;
-    const answer = (idleMs?: number): void => {
+    const answer = (): void => {
       if (socket.destroyed) return;
       const connection = new Http2Connection(this, socket);
       incoming.onDrain = () => connection.shutdown();
@@ -199,7 +198,6 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
       this.watchOver();
       socket.resume();
       connection.onChunk(chunk, offset);
-      if (idleMs !== undefined) setTimeout(() => connection.isUnused && connection.shutdown(), idleMs).unref();
     };
     incoming.handshakeDone();
     incoming.onDrain = () => socket.destroy();
@@ -265,7 +263,6 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
       return call;
     }
     const stream = new PlainRequest(connection, id, window, headers);
-    connection.markProcessed(stream);
     const { onHttpRequest } = this.options;
     if (onHttpRequest === undefined) {
       const status = String(plan.httpStatus);

@@ -84,8 +84,6 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
-  /** Called when {@link Driver.fault} has changed. */
-  readonly onFault?: () => void;
   /** Receives the errors that response callbacks throw. Those are the caller's bugs, so the process keeps running. */
   readonly onError: (error: unknown) => void;
   /** Called when the process has thrown an error. The driver has stopped by then. */
@@ -111,10 +109,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   private readonly options: DriverOptions<V>;
   private readonly timers: Timers<V["Timer"]>;
-  private readonly stall = new StallWatch(
-    () => this.places.length > 0,
-    () => this.options.onFault?.(),
-  );
+  private readonly stall = new StallWatch(() => this.places.length > 0);
   private readonly writer = new Writer();
   private readonly aside = new Writer();
   private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
@@ -152,9 +147,9 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.timers = new Timers((timer) => this.step((process) => process.onTimer?.(this, timer)));
   }
 
-  /** The reason why the process cannot serve clients although it is running, or "" if it can. */
-  get fault(): string {
-    return this.stall.fault;
+  /** Whether the disk has completed none of the process's writes for a few seconds. */
+  get isDiskStalled(): boolean {
+    return this.stall.isStalled;
   }
 
   /** Passes one record from the log to the process for recovery. Call this before {@link start}. */

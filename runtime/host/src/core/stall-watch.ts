@@ -11,24 +11,21 @@ const TICK_MS = 500;
  */
 const STALLED_TICKS = 6;
 
-/** The reason that a group gives for refusing clients while its disk hangs. */
+/** Explains a stalled disk to clients and operators. */
 export const DISK_HANGS = "the disk of this node is not completing writes";
 
 export class StallWatch {
-  /** The reason why the process cannot serve clients, or "" if it can. */
-  fault = "";
   private ticks = 0;
   private timer: NodeJS.Timeout | undefined;
   private readonly isWaiting: () => boolean;
-  private readonly onChange: () => void;
 
-  /**
-   * @param isWaiting - Tells whether any record is waiting for the disk.
-   * @param onChange - Called when {@link fault} has changed.
-   */
-  constructor(isWaiting: () => boolean, onChange: () => void) {
+  /** @param isWaiting - Tells whether any record is waiting for the disk. */
+  constructor(isWaiting: () => boolean) {
     this.isWaiting = isWaiting;
-    this.onChange = onChange;
+  }
+
+  get isStalled(): boolean {
+    return this.ticks > STALLED_TICKS;
   }
 
   /** Called when a record begins to wait. The watch runs only while records wait, so that an idle process can sleep. */
@@ -49,9 +46,5 @@ export class StallWatch {
   private tick(): void {
     this.ticks = this.isWaiting() ? this.ticks + 1 : 0;
     if (this.ticks === 0) this.stop();
-    const fault = this.ticks > STALLED_TICKS ? DISK_HANGS : "";
-    if (fault === this.fault) return;
-    this.fault = fault;
-    this.onChange();
   }
 }

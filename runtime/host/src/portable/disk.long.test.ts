@@ -7,7 +7,6 @@ import { Wal } from "@quorate/storage";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { DISK_HANGS } from "../core/stall-watch.ts";
 import { startMember } from "./members.fixture.ts";
 
 async function startAlone(t: TestContext) {
@@ -27,13 +26,14 @@ test("the commit index is a hint to the log, and an entry is not", async (t) => 
   assert.ok(hints().includes(false));
 });
 
-test("a member whose disk hangs has a fault until a write completes", async (t) => {
+test("a member whose disk hangs knows that until a write completes, and a lone one is not cut off", async (t) => {
   const member = await startAlone(t);
   const flush = t.mock.method(Wal.prototype, "flush", () => {});
   const written = member.write().catch(() => {});
-  await until(() => member.group.fault === DISK_HANGS);
+  await until(() => member.group.isDiskStalled);
+  assert.deepEqual([member.group.fault, member.group.isCutOff], ["", false]);
   flush.mock.restore();
   (flush.mock.calls[0]!.this as Wal).flush();
-  await until(() => member.group.fault === "");
+  await until(() => !member.group.isDiskStalled);
   await written;
 });

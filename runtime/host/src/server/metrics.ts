@@ -9,7 +9,6 @@ import type { ClusterClock } from "./cluster-clock.ts";
 import type { GroupStatus } from "../core/group/group.ts";
 import type { Probes } from "./health/probes.ts";
 import type { ScrubStatus } from "./health/scrub.ts";
-import { DISK_HANGS } from "../core/stall-watch.ts";
 import type { NodeGroup } from "../core/group/node-group.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -55,7 +54,7 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   [
     "quorate_group_differs",
     "Whether this node refuses clients because its state differs or is being replaced.",
-    ({ fault }) => (fault === "" || fault === DISK_HANGS ? 0 : 1),
+    ({ fault }) => (fault === "" ? 0 : 1),
   ],
   [
     "quorate_group_snapshot_received_bytes",

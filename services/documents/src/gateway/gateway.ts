@@ -37,7 +37,7 @@ export interface GatewayOptions
   readonly group: CallableGroup<DocumentResult> &
     Pick<
       Group<DocumentResult>,
-      "listen" | "status" | "nowMs" | "quotaBytes" | "memoryQuotaBytes" | "fault" | "checkpoint"
+      "listen" | "status" | "nowMs" | "quotaBytes" | "memoryQuotaBytes" | "fault" | "isCutOff" | "checkpoint"
     >;
   readonly documents: DocumentStore;
   /** Maximum size of all documents with their versions. */
@@ -202,11 +202,11 @@ export class DocumentGateway {
   }
 
   /**
-   * Disconnects all clients if this node has had no leader for a while, so that they try other nodes. Readers here
+   * Disconnects all clients if this node has been cut off for a while, so that they try other nodes. Readers here
    * would otherwise miss all edits without any error.
    */
   private checkLeader(): void {
-    this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
+    this.leaderless = this.options.group.isCutOff ? this.leaderless + 1 : 0;
     if (this.leaderless >= LEADERLESS_TICKS) this.sendAway("this node has no leader");
   }
 

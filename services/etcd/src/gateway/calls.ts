@@ -13,8 +13,8 @@ import { TAG } from "../state/commands.ts";
 import { type Failure, FAILURES } from "../state/errors.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type Callers, type Need } from "./auth/callers.ts";
-import type { Isolation } from "./isolation.ts";
 import { abort } from "./long-work.ts";
+import type { WaitingRoom } from "./waiting-room.ts";
 
 type Answer = readonly [StatusCode, string];
 
@@ -55,18 +55,23 @@ export class Calls {
   /** Numbers of linearizable reads that the cluster has confirmed late, or not at all. */
   slowReads = 0;
   failedReads = 0;
-  /** Total length in bytes of the commands that still wait for their outcome. */
-  pendingBytes = 0;
+  /** Total length in bytes of the commands that the group has got, and that still wait for their outcome. */
+  private submittedBytes = 0;
   private readonly group: GroupCalls<EtcdResult>;
   private readonly callers: Callers;
-  private readonly isolation: Isolation;
+  private readonly room: WaitingRoom;
   private readonly clock: Clock;
 
-  constructor(group: GroupCalls<EtcdResult>, callers: Callers, isolation: Isolation, clock: Clock) {
-    this.isolation = isolation;
+  constructor(group: GroupCalls<EtcdResult>, callers: Callers, room: WaitingRoom, clock: Clock) {
+    this.room = room;
     this.clock = clock;
     this.group = group;
     this.callers = callers;
+  }
+
+  /** Total size in bytes of the requests that have been accepted, and may still be executed. */
+  get pendingBytes(): number {
+    return this.submittedBytes + this.room.bytes;
   }
 
   /**
@@ -82,17 +87,18 @@ export class Calls {
     waitedMs: number = 0,
     onLate?: (result: EtcdResult) => void,
   ): void {
-    if (this.isolation.keepsAway(call)) {
-      return this.isolation.postpone(call, () => this.execute(call, command, onResult, waitedMs, onLate));
+    // A command that cleans up after an ended call waits in the group, because the waiting room would drop it.
+    if (this.room.mustWait(true) && !call.done) {
+      return this.room.hold(call, true, command.length, () => this.execute(call, command, onResult, waitedMs, onLate));
     }
     const isRenewal = command[0] === TAG.leaseKeepAlive;
     const caller = this.callers.of(call, isRenewal);
     if ("type" in caller) return fail(call, caller);
     const signed = caller.authRevision === 0 ? command : commandOf(caller, command);
     let bytes = command.length;
-    this.pendingBytes += bytes;
+    this.submittedBytes += bytes;
     this.group.execute(signed, (outcome) => {
-      this.pendingBytes -= bytes;
+      this.submittedBytes -= bytes;
       // Reset the size so that it is subtracted only once, because this callback is called a second time if it throws.
       bytes = 0;
       if (outcome.type !== "done") this.failed++;
@@ -123,8 +129,8 @@ export class Calls {
     isLocked: () => boolean = () => false,
     waitedMs: number = 0,
   ): void {
-    if (this.isolation.keepsAway(call)) {
-      return this.isolation.postpone(call, () => this.whenReadable(call, need, onReadable, isLocked, waitedMs));
+    if (this.room.mustWait(true)) {
+      return this.room.hold(call, true, 0, () => this.whenReadable(call, need, onReadable, isLocked, waitedMs));
     }
     const beganMs = this.clock.now();
     this.group.read("linearizable", (outcome) => {

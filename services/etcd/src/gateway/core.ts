@@ -13,17 +13,16 @@ import type { Callers } from "./auth/callers.ts";
 import { Calls } from "./calls.ts";
 import { Capacity } from "./capacity.ts";
 import { Crowding } from "./crowding.ts";
-import { EarlyCalls } from "./early-calls.ts";
 import type { Headers } from "./headers.ts";
-import { Isolation, type IsolationParts, PATIENCE } from "./isolation.ts";
 import { KvService } from "./kv.ts";
-import { LeaderGate, type Router } from "./leader-gate.ts";
+import { LeaderGate, PATIENCE, type Router } from "./leader-gate.ts";
 import { freshLeaseId, LeaseService } from "./leases.ts";
 import { ElectionService } from "./locks/election-service.ts";
 import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
 import { RenewalBatches } from "./renewal-batches.ts";
 import { Responder } from "./responder.ts";
+import { WaitingRoom } from "./waiting-room.ts";
 import { type WatchLimits, WatchService } from "./watch/watch.ts";
 
 export interface CoreParts {
@@ -37,7 +36,8 @@ export interface CoreParts {
   readonly requestClock?: Clock | undefined;
   /** Chooses the ids for LeaseGrant. They are random by default, and the simulator derives them from its seed. */
   readonly newLeaseId?: () => string;
-  readonly askToReconnect?: IsolationParts["askToReconnect"];
+  /** Sends a GOAWAY on all connections. It is missing in the simulator, which has none. */
+  readonly askToReconnect?: () => void;
   /** Receives errors that have ended a call or a stream. */
   readonly onError: (error: unknown) => void;
 }
@@ -64,8 +64,7 @@ const SWEEP_CHANGES = 1024;
 
 export class GatewayCore {
   readonly gate: LeaderGate;
-  readonly isolation: Isolation;
-  readonly early: EarlyCalls;
+  readonly room: WaitingRoom;
   readonly headers: Headers;
   readonly calls: Calls;
   readonly capacity: Capacity;
@@ -86,12 +85,9 @@ export class GatewayCore {
       commandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD,
       onError,
     });
-    const { askToReconnect } = parts;
-    const isolation = new Isolation({ group, clock, timeoutMs: limits.requestTimeoutMs, askToReconnect });
-    this.isolation = isolation;
-    this.early = new EarlyCalls(group, this.groupCalls);
-    this.gate = new LeaderGate(router, this.early, isolation, limits.leaderlessMs / PATIENCE, clock);
-    this.calls = new Calls(this.groupCalls, callers, isolation, clock);
+    this.room = new WaitingRoom({ group, clock, timeoutMs: limits.requestTimeoutMs, onError });
+    this.gate = new LeaderGate(router, group, this.room, limits.leaderlessMs / PATIENCE, clock);
+    this.calls = new Calls(this.groupCalls, callers, this.room, clock);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
     this.responder = new Responder(clock, onError);
@@ -114,11 +110,13 @@ export class GatewayCore {
       sweep(store, clock);
       this.crowding?.look();
     });
-    gate.onFault(group.fault);
     this.stopListening = group.listen((output) => {
-      if (output.type === "fault") gate.onFault(output.reason);
-      else if (output.type !== "role") watches.advance();
-      if (output.type === "fault" || output.type === "caughtUp") isolation.review();
+      if (output.type === "fault" && output.reason !== "") {
+        // This is the only trouble in which a member asks its clients to leave, because it cannot serve even a read.
+        gate.onFault();
+        parts.askToReconnect?.();
+      } else if (output.type !== "role" && output.type !== "fault") watches.advance();
+      this.room.release();
       this.crowding?.look();
     });
   }

@@ -3,17 +3,16 @@
  *
  * - A client can require a leader with the metadata `hasleader: true`. Its calls then fail while this member has no
  *   leader, and its streams end after some time without one, so that it tries another member.
- * - While this member has a fault, it serves no call, and sends gRPC clients to other members: see `Isolation`.
- * - After a start, calls wait until the member has caught up.
+ * - While this member's state must not be shown, calls go to the `WaitingRoom`. A fault also ends the open streams.
  * - Requests that cannot be decoded are rejected.
  */
 
 import { type Clock } from "@quorate/service";
 import { type CallHandler, type GrpcServer, type ServerCall, Status, type UnaryHandler } from "@quorate/grpc";
+import type { Group } from "@quorate/host";
 import { MalformedInput } from "@quorate/kernel";
 
-import type { EarlyCalls } from "./early-calls.ts";
-import { type Isolation, NO_LEADER, turnAway, wantsLeader } from "./isolation.ts";
+import { cancel, servesNoClient, type WaitingRoom } from "./waiting-room.ts";
 
 /** Passes calls to the handlers of their methods. */
 export type Router = Pick<GrpcServer, "unary" | "stream">;
@@ -24,6 +23,10 @@ export interface StreamHandler extends CallHandler {
   end(message: string): void;
 }
 
+/** A stream that requires a leader ends when this many consecutive checks have found the member cut off, as in etcd. */
+export const PATIENCE = 3;
+
+const NO_LEADER = "etcdserver: no leader";
 const MAINTENANCE = "/etcdserverpb.Maintenance/";
 const STOPPED = "etcdserver: server stopped";
 
@@ -31,10 +34,10 @@ const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () =
 
 export class LeaderGate {
   private readonly server: Router;
-  private readonly isolation: Isolation;
-  private readonly early: EarlyCalls;
-  /** The error message with which all calls are rejected while the member has a fault, or "" if it has none. */
-  private fault = "";
+  private readonly group: Pick<Group<unknown>, "fault" | "isCutOff">;
+  private readonly room: WaitingRoom;
+  /** Number of consecutive checks that have found the member cut off. */
+  private cutOffTicks = 0;
   /** The open streams and waiting calls. Those that have ended are removed at the next tick. */
   private readonly streams = new Map<ServerCall, Pick<StreamHandler, "end">>();
   private readonly stopWatching: () => void;
@@ -44,18 +47,17 @@ export class LeaderGate {
    * @param tickMs - Interval between checks for a leader. Streams that require a leader end after three ticks without
    *   one.
    */
-  constructor(server: Router, early: EarlyCalls, isolation: Isolation, tickMs: number, clock: Clock) {
-    this.early = early;
+  constructor(server: Router, group: LeaderGate["group"], room: WaitingRoom, tickMs: number, clock: Clock) {
     this.server = server;
-    this.isolation = isolation;
+    this.group = group;
+    this.room = room;
     this.stopWatching = clock.every(tickMs, () => this.tick());
   }
 
   unary(path: string, handler: UnaryHandler): void {
     const serve: UnaryHandler = (call, message) => {
       if (this.refuses(call, path)) return;
-      if (this.isolation.isBehindPostponed(call)) return this.isolation.postpone(call, () => serve(call, message));
-      if (this.early.mustWait) return this.serveLater(call, message, serve);
+      if (this.room.mustWait(false)) return this.room.hold(call, false, message.length, () => serve(call, message));
       try {
         handler(call, message);
       } catch (error) {
@@ -72,28 +74,16 @@ export class LeaderGate {
   waiting(path: string, handler: UnaryHandler): void {
     this.unary(path, (call, message) => {
       if (this.isDraining) return call.finish(Status.unavailable, STOPPED);
-      const end = (reason: string): void => {
-        const { onCancel } = call;
-        call.finish(Status.unavailable, reason);
-        onCancel?.();
-      };
-      this.streams.set(call, { end });
+      this.streams.set(call, { end: (reason) => cancel(call, Status.unavailable, reason) });
       handler(call, message);
     });
   }
 
-  /**
-   * @param needsQuorum - True if every request on this stream needs a quorum, as a lease renewal does. A member that is cut off
-   *   then postpones the stream as it opens, because gRPC does not retry a call once it has the response headers.
-   */
-  stream(path: string, open: (call: ServerCall) => StreamHandler, needsQuorum = false): void {
+  stream(path: string, open: (call: ServerCall) => StreamHandler): void {
     const serve = (call: ServerCall): CallHandler => {
       if (this.isDraining) call.finish(Status.unavailable, STOPPED);
       if (this.isDraining || this.refuses(call, path)) return refused;
-      if (needsQuorum ? this.isolation.keepsAway(call) : this.isolation.isBehindPostponed(call)) {
-        return openLater(call, serve, (proceed) => this.isolation.postpone(call, proceed));
-      }
-      if (this.early.mustWait) return openLater(call, serve, (proceed) => this.early.hold(call, 0, proceed));
+      if (this.room.mustWait(false)) return openLater(call, serve, this.room);
       const handler = open(call);
       this.streams.set(call, handler);
       return handler;
@@ -101,30 +91,25 @@ export class LeaderGate {
     this.server.stream(path, serve);
   }
 
-  /**
-   * Records a fault of the member. A fault ends all streams and rejects all calls, until this is called again with "".
-   */
-  onFault(fault: string): void {
-    this.fault = fault && `etcdserver: this member serves no client: ${fault}`;
-    if (fault !== "") this.endStreams(this.fault);
+  /** Ends all streams, because the member has got a fault and they would stand still. */
+  onFault(): void {
+    this.endStreams(servesNoClient(this.group.fault));
   }
 
   /**
-   * Prepares a graceful shutdown: ends all streams and rejects new ones, since streams never end by themselves. Other
-   * calls are still served.
+   * Prepares a graceful shutdown: ends all streams and rejects new ones, since streams never end by themselves. Calls
+   * that wait for this member to recover end too. Other calls are still served.
    */
   drain(): void {
     this.isDraining = true;
     this.endStreams(STOPPED);
+    this.room.clear(STOPPED);
   }
 
   close(): void {
     this.stopWatching();
     this.streams.clear();
-  }
-
-  private serveLater(call: ServerCall, message: Buffer, serve: UnaryHandler): void {
-    this.early.hold(call, message.length, () => serve(call, message));
+    this.room.clear(STOPPED);
   }
 
   private endStreams(message: string): void {
@@ -132,17 +117,21 @@ export class LeaderGate {
     this.streams.clear();
   }
 
+  /** Ends a call whose client would rather have an error than wait, and returns whether it did. */
   private refuses(call: ServerCall, path: string): boolean {
-    if (this.fault === "" && (this.isolation.hasLeader || !wantsLeader(call))) return false;
+    const { fault, isCutOff } = this.group;
+    if (fault === "" && !isCutOff) return false;
     // A maintenance call is meant for this very member, and its operator should see the cause.
-    if (path.startsWith(MAINTENANCE)) call.finish(Status.unavailable, this.fault || NO_LEADER);
-    else turnAway(call, this.fault || NO_LEADER);
+    if (!wantsLeader(call) && !(fault !== "" && path.startsWith(MAINTENANCE))) return false;
+    call.finish(Status.unavailable, fault === "" ? NO_LEADER : servesNoClient(fault));
     return true;
   }
 
   private tick(): void {
-    this.isolation.check();
-    const { isCutOff } = this.isolation;
+    this.room.release();
+    this.room.expire();
+    this.cutOffTicks = this.group.isCutOff ? this.cutOffTicks + 1 : 0;
+    const isCutOff = this.cutOffTicks >= PATIENCE;
     for (const [call, handler] of this.streams) {
       if (!call.done && (!isCutOff || !wantsLeader(call))) continue;
       this.streams.delete(call);
@@ -151,20 +140,21 @@ export class LeaderGate {
   }
 }
 
+/** Whether the client has asked that its call fail if the member has no leader (`WithRequireLeader` in Go). */
+function wantsLeader(call: ServerCall): boolean {
+  return call.metadata("hasleader") === "true";
+}
+
 /**
- * Buffers a stream's first requests until `wait` lets it proceed, and then opens the stream. Flow control limits
+ * Buffers a stream's first requests until the waiting room lets it proceed, and then opens the stream. Flow control limits
  * how much is buffered.
  */
-function openLater(
-  call: ServerCall,
-  open: (call: ServerCall) => CallHandler,
-  wait: (proceed: () => void) => void,
-): CallHandler {
+function openLater(call: ServerCall, open: (call: ServerCall) => CallHandler, room: WaitingRoom): CallHandler {
   const messages: Buffer[] = [];
   let hasEnded = false;
   let handler: CallHandler | undefined;
   call.hold();
-  wait(() => {
+  room.hold(call, false, 0, () => {
     call.release();
     const opened = open(call);
     try {

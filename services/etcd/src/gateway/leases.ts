@@ -82,7 +82,7 @@ export class LeaseService {
     gate.unary(path("LeaseRevoke"), (call, message) => this.revoke(call, message));
     gate.unary(path("LeaseTimeToLive"), (call, message) => this.timeToLive(call, message));
     gate.unary(path("LeaseLeases"), (call) => this.leases(call));
-    gate.stream(path("LeaseKeepAlive"), (call) => this.keepAlive(call, renewals), true);
+    gate.stream(path("LeaseKeepAlive"), (call) => this.keepAlive(call, renewals));
   }
 
   private grant(call: ServerCall, message: Buffer): void {

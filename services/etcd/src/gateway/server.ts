@@ -72,8 +72,8 @@ export interface EtcdServerOptions {
   /** The clock that measures `requestTimeoutMs`. Tests supply their own. */
   readonly requestClock?: Clock;
   /**
-   * How long the member may be without a leader before it ends the streams that require a leader, and sends gRPC
-   * clients to other members. The check is periodic, so this may happen up to a third earlier. Default: three election timeouts, as in etcd.
+   * How long the member may be without a leader before it ends the streams that require a leader.
+   * The check is periodic, so this may happen up to a third earlier. Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
   /**
@@ -129,7 +129,7 @@ export class EtcdServer {
       onError,
       observer: counts,
     };
-    const grpc: GrpcServerOptions = { ...common, admit: (socket, answer) => this.core.isolation.admit(socket, answer) };
+    const grpc: GrpcServerOptions = { ...common, admit: (socket, answer) => this.core.room.admit(socket, answer) };
     const hasHttpPorts = Boolean(member?.httpListeners.length);
     this.httpServer = new GrpcServer({
       ...(hasHttpPorts ? common : grpc),

@@ -85,8 +85,8 @@ export const BUGS: readonly PlantedBug[] = [
     sentence: "a restarted member answers no client until it has caught up once (replica-S25)",
     breaks: ["monotonic-reads"],
     scenarios: ["crash-unsynced", "swarm"],
-    plant(_host, { early }) {
-      Object.defineProperty(early, "mustWait", { value: false });
+    plant(_host, { room }) {
+      room.mustWait = () => false;
     },
   },
   {

@@ -16,7 +16,7 @@ import {
   type Signer,
   type StakeState,
 } from "@quorate/blockchain";
-import type { Driver, ServiceNode } from "@quorate/host";
+import { DISK_HANGS, type Driver, type ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
 import type { Address, PortTls } from "@quorate/net";
@@ -355,7 +355,7 @@ export class NetworkNode {
   }
 
   private showFault(): void {
-    this.endpoint?.setFault(this.fault || this.consensus.fault);
+    this.endpoint?.setFault(this.fault || (this.consensus.isDiskStalled ? DISK_HANGS : ""));
   }
 
   /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */

@@ -1,6 +1,6 @@
-/** Sends clients to other nodes while this one has a fault, has not caught up since its start, or is stopping. */
+/** Sends clients to other nodes while this one has a fault or a hanging disk, has not caught up since its start, or is stopping. */
 
-import { type Group, NOT_CAUGHT_UP } from "@quorate/host";
+import { DISK_HANGS, type Group, NOT_CAUGHT_UP } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 import { drain } from "@quorate/service";
 
@@ -11,7 +11,7 @@ import { drain } from "@quorate/service";
 const CATCH_UP_MS = 2000;
 
 export class Admission {
-  private readonly group: Pick<Group<unknown>, "fault" | "hasCaughtUp" | "read">;
+  private readonly group: Pick<Group<unknown>, "fault" | "isCutOff" | "isDiskStalled" | "hasCaughtUp" | "read">;
   private running = 0;
   private isClosing = false;
 
@@ -43,7 +43,9 @@ export class Admission {
       method,
       answer: async (request) => {
         const lag = this.group.hasCaughtUp ? "" : await this.whyNotCaughtUp();
-        const error = this.isClosing ? "this node is stopping" : this.group.fault || lag;
+        const { fault, isCutOff, isDiskStalled } = this.group;
+        const stall = isCutOff && isDiskStalled ? DISK_HANGS : "";
+        const error = this.isClosing ? "this node is stopping" : fault || stall || lag;
         if (error !== "") return json(503, { error, code: "unavailable" });
         this.running++;
         try {

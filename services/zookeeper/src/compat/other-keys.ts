@@ -52,7 +52,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
     -Dfsync.warningthresholdms`,
   "every write is synced, in batches that follow the load":
     "forceSync syncEnabled observer.syncEnabled flushDelay maxWriteQueuePollTime maxBatchSize",
-  "servers time their elections and transfers themselves (QUORATE_ELECTION_MS)": `electionAlg initLimit syncLimit cnxTimeout quorumCnxnTimeoutMs
+  "servers time their elections and transfers themselves (QUORATE_ELECTION_MS)": `electionAlg initLimit cnxTimeout quorumCnxnTimeoutMs
     connectToLearnerMasterLimit fastleader.* leader.* learner.* follower.* observer.* quorum.cnxn.threads.size
     forward_learner_requests_to_commit_processor_disabled leaderConnectDelayDuringRetryMs ipReachableTimeout`,
   "a server gets a snapshot only if the leader no longer has the entries that it lacks": "forceSnapshotSync",

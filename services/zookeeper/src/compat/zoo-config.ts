@@ -157,6 +157,8 @@ function readLimits(settings: Settings, servers: number): Flags {
   const outstanding = settings.number("globalOutstandingLimit", 1000);
   return {
     zookeeperTickMs: tickMs,
+    // A standalone ZooKeeper accepts any value, because it has no use for one.
+    zookeeperSyncLimit: Math.max(1, settings.number("syncLimit", 5)),
     zookeeperMinSessionMs: readTimeout(settings, "minSessionTimeout", 2 * tickMs),
     zookeeperMaxSessionMs: readTimeout(settings, "maxSessionTimeout", 20 * tickMs),
     zookeeperContainerMs: settings.optionalNumber("znode.container.checkIntervalMs"),

@@ -78,7 +78,7 @@ export class Connection {
   renewedAt = 0;
   timeoutMs = 0;
   /** Whether the connection can only read, because the server had no leader when the client connected. */
-  private isReadOnly = false;
+  isReadOnly = false;
   /**
    * The zxid at which this connection opened or resumed its session. It identifies the connection, so that the store
    * can reject late writes from the session's earlier connections.

@@ -97,9 +97,6 @@ export function openSession(
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
     if (opened === undefined) return onOpened({ isReadOnly: false });
-    // Our command has succeeded, so this server may have a leader again. Leaving read-only mode closes all established
-    // connections. So leave it now, before this new connection is established too.
-    if (tree.isCutOff) tree.checkLeader();
     // We may have learned the command's result from an installed snapshot, which can include later commands too. So
     // check that the session has not moved or ended since.
     const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;

@@ -21,6 +21,8 @@ export interface SessionHolder {
   readonly session: SessionId;
   /** The zxid at which this connection opened or resumed the session. */
   readonly connection: number;
+  /** Whether the session was opened in read-only mode. */
+  readonly isReadOnly: boolean;
   /** Closes the connection after the pending replies. */
   end(): void;
   /** Closes the connection at once. */
@@ -42,6 +44,7 @@ export type TreeGroup = Pick<
   | "quotaBytes"
   | "memoryQuotaBytes"
   | "fault"
+  | "isCutOff"
   | "hasCaughtUp"
 >;
 
@@ -49,6 +52,8 @@ export interface CallLimits {
   readonly clock: Clock;
   /** The unit of ZooKeeper's time limits, in milliseconds. */
   readonly tickMs: number;
+  /** How many ticks a server keeps its clients while it has no leader, as `syncLimit` in zoo.cfg. */
+  readonly syncLimit: number;
   /** Timeout of a request that waits for the log. When it expires, the request's connection is closed. */
   readonly requestMs: number;
   /** The clock that measures `requestMs`. Default: `clock`. */
@@ -85,10 +90,13 @@ export class ReplicatedTree {
   readonly quota: Quota;
   readonly trace: Trace;
   readonly audit: Audit | undefined;
-  /** Whether this server has had no leader for some time. Writes are then impossible, and reads may be stale. */
+  /** Whether this server has had no leader for a tick. It then accepts new clients only in read-only mode. */
   isCutOff = false;
+  /** Whether this server has had no leader for `syncLimit` ticks, so that it has closed its clients' connections. */
+  private hasGivenUp = false;
   private leaderAt: number;
   private readonly tickMs: number;
+  private readonly syncLimit: number;
   private readonly group: TreeGroup;
   private readonly calls: GroupCalls<StoreResult>;
   /** Connections to this server by session. */
@@ -100,6 +108,7 @@ export class ReplicatedTree {
     this.group = group;
     this.clock = limits.clock;
     this.tickMs = limits.tickMs;
+    this.syncLimit = limits.syncLimit;
     this.leaderAt = this.clock.now();
     this.calls = new GroupCalls(group, {
       timeoutMs: limits.requestMs,
@@ -213,16 +222,20 @@ export class ReplicatedTree {
   }
 
   /**
-   * Updates `isCutOff`: after one `tickMs` without a leader, this server becomes read-only. Entering or leaving that
-   * mode closes all connections, so that clients that need to write try another server.
+   * Closes the connections of clients that may be better off elsewhere. As in ZooKeeper, a server keeps its clients for
+   * `syncLimit` ticks without a leader, because they notice a delay much less than a lost connection. Read-only
+   * connections are closed as soon as there is a leader again, so that their clients come back to write.
    */
   checkLeader(): void {
     const now = this.clock.now();
-    if (this.group.status().leader !== undefined) this.leaderAt = now;
-    const isCutOff = now - this.leaderAt > this.tickMs;
-    if (isCutOff === this.isCutOff) return;
+    if (!this.group.isCutOff) this.leaderAt = now;
+    const ticks = (now - this.leaderAt) / this.tickMs;
+    const [isCutOff, hasGivenUp] = [ticks > 1, ticks > this.syncLimit];
+    if (isCutOff === this.isCutOff && hasGivenUp === this.hasGivenUp) return;
     this.isCutOff = isCutOff;
-    for (const holder of this.holders.values()) holder.abort();
+    this.hasGivenUp = hasGivenUp;
+    for (const holder of this.holders.values()) if (holder.isReadOnly ? !isCutOff : hasGivenUp) holder.abort();
+    if (hasGivenUp) this.calls.expireAll();
   }
 
   /** Fires the watches for all changes since the last call, and closes connections that have lost their session. */

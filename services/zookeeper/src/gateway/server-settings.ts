@@ -21,6 +21,8 @@ import type { Configuration, LogCounts } from "./view.ts";
 /** The memory quota for the tree that this member proposes to the cluster: half of the heap. */
 export const TREE_MEMORY_BYTES: number = heapPart(1 / 2);
 
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
 export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;
   /** Limits of each client port. */
@@ -89,7 +91,6 @@ export function serverSettings(server: string, given: ZooKeeperSettings = defaul
     treeBytes: given.zookeeperBytes,
     treeMemoryBytes: TREE_MEMORY_BYTES,
     watchBytes: TREE_MEMORY_BYTES / 2,
-    requestMs: 10_000,
     maxPending: 1000,
     clock: systemClock,
     randomBytes,
@@ -108,10 +109,12 @@ export function serverSettings(server: string, given: ZooKeeperSettings = defaul
 }
 
 function sessionTimes(given: ZooKeeperSettings) {
-  const tickMs = given.zookeeperTickMs;
+  const { zookeeperTickMs: tickMs, zookeeperSyncLimit: syncLimit } = given;
   const minSessionMs = given.zookeeperMinSessionMs || 2 * tickMs;
   const maxSessionMs = given.zookeeperMaxSessionMs || 20 * tickMs;
-  if (minSessionMs <= maxSessionMs) return { tickMs, minSessionMs, maxSessionMs };
+  // ZooKeeper has no timeout for a request, so ours must not come before a client's own, or before `syncLimit`.
+  const requestMs = Math.min(Math.max(maxSessionMs, syncLimit * tickMs), MAX_TIMER_MS);
+  if (minSessionMs <= maxSessionMs) return { tickMs, syncLimit, requestMs, minSessionMs, maxSessionMs };
   const reason = `the shortest timeout of a ZooKeeper session, ${minSessionMs} ms, is above the longest, ${maxSessionMs} ms`;
   throw new ServerError({ code: "settings", reason });
 }

@@ -143,6 +143,7 @@ function startGateway(
     ...serverSettings(node),
     clock,
     tickMs: run.settings["tickMs"]!,
+    syncLimit: 2,
     minSessionMs: 0,
     requestMs: run.settings["requestMs"]!,
     // After the faults no request times out, since a slow cluster may need longer than `requestMs`.

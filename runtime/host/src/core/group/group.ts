@@ -105,7 +105,7 @@ export interface Member {
 }
 
 type GroupDriver<Result> = Pick<Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>, "request" | "now"> & {
-  readonly fault?: string;
+  readonly isDiskStalled?: boolean;
 };
 
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -184,13 +184,24 @@ export class Group<Result> {
     return this.replica.execution.isLost;
   }
 
-  /**
-   * The reason why this node must send its clients elsewhere, or "" if it can serve them. Either its state is wrong, or
-   * its disk hangs.
-   */
+  /** The reason why this node's state is wrong or is being replaced, so that it must not serve clients. Otherwise "". */
   get fault(): string {
     const { fault } = this.replica;
-    return fault === "" ? (this.driver.fault ?? "") : withNames(fault);
+    return fault && withNames(fault);
+  }
+
+  /** Whether this node's disk has completed none of the group's writes for a few seconds. */
+  get isDiskStalled(): boolean {
+    return this.driver.isDiskStalled === true;
+  }
+
+  /**
+   * Whether this member takes no part in the group's progress right now: it knows no leader, or its disk hangs while
+   * another member leads. A leader whose disk hangs is not cut off, because it either gives way soon or is the only member.
+   */
+  get isCutOff(): boolean {
+    const { leader, role } = this.replica.log;
+    return leader === undefined || (this.isDiskStalled && role !== "leader");
   }
 
   /**

@@ -152,7 +152,6 @@ export function hostGroup<Result>(
       if (output.type === "fault") onFault(output.isPermanent);
       else group.emit(output);
     },
-    onFault: () => onFault(false),
     onNote: (note) => {
       const noted = note.type === "log" ? note.note : note;
       node.metrics.noted(name, noted.type);
