@@ -2,7 +2,7 @@
  * Says for each product which benchmarks the summary runs, and which of their rows it shows. Where a benchmark has both
  * a load that suits Quorate and one that does not, the summary shows both.
  *
- * The sizes are chosen so that all products together take less than six minutes on two cores.
+ * The sizes are chosen so that all products together take about six minutes on two cores.
  */
 
 import { execFileSync } from "node:child_process";
@@ -32,9 +32,16 @@ function etcd(): readonly Comparison[] {
     ours: cell("per s", { clients, server: "quorate" }),
     theirs: cell("per s", { clients, server: "etcd" }),
   });
+  const cold = runBenchmark(["first-writes"], { ROUNDS: 3 });
   return [
     { what: "writes, 64 clients", ...rates(64) },
     { what: "writes, one client", ...rates(1) },
+    {
+      what: "writes, one client, first 4 s of a cluster",
+      ...RATE,
+      ours: cold("per s", { server: "quorate" }),
+      theirs: cold("per s", { server: "etcd" }),
+    },
   ];
 }
 

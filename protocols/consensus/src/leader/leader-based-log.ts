@@ -22,6 +22,7 @@ import { applyChanges, type ChangeProblem, withPromoted, traitsOf } from "../mem
 import { isQuorum, reachedByQuorum, votes } from "../membership/quorum.ts";
 import type { CommitState } from "./commit-watch.ts";
 import type { LeaderContext, StepDownReason } from "./context.ts";
+import { ElectionBackoff } from "./election-backoff.ts";
 import type { Leadership } from "./leadership.ts";
 import { bestSuccessor, hasLowerPriority } from "./priority.ts";
 import type { Progress } from "./progress.ts";
@@ -91,6 +92,22 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** The only learners that may be promoted automatically, if the layer above has set a limit. */
   private mayPromote: readonly NodeId[] | undefined;
 
+  private readonly backoff: ElectionBackoff = new ElectionBackoff();
+
+  /**
+   * How long this node waits for the others before it gives up on a leader or an election. It is `electionMs`, unless
+   * that has proved too short (log-L12). Leases never use it, because all nodes must agree on their length.
+   */
+  protected get timeoutMs(): number {
+    return this.backoff.timeoutMs(this.config.electionMs);
+  }
+
+  noteMessage(ctx: Pick<LeaderContext, "self" | "now">, from: NodeId): void {
+    if (this.leader !== undefined) return this.backoff.onLeader(ctx.now);
+    const isQuorum = (heard: ReadonlySet<NodeId>) => this.isQuorum((node) => node === ctx.self || heard.has(node));
+    this.backoff.onLeaderless(ctx.now, from, this.config.electionMs, isQuorum);
+  }
+
   get lastIndex(): Index {
     return this.log.lastIndex;
   }
@@ -150,10 +167,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /** Restarts the timeout after which this node campaigns (raft-R7). */
   protected resetElectionTimer(ctx: LeaderContext): void {
-    const { electionMs } = this.config;
+    const { timeoutMs } = this;
     // A slow node, or one with a lower priority, waits longer so that others campaign first.
     const defers = this.isSlow(ctx) || hasLowerPriority(this.configuration, ctx.self);
-    ctx.setTimer("election", defers ? 2 * electionMs : electionMs, electionMs);
+    ctx.setTimer("election", defers ? 2 * timeoutMs : timeoutMs, timeoutMs);
   }
 
   /**
@@ -201,7 +218,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     this.hasKnownLeader = true;
     ctx.cancelTimer("election");
     ctx.setTimer("heartbeat", this.config.heartbeatMs);
-    ctx.setTimer("quorum", this.config.electionMs);
+    ctx.setTimer("quorum", this.timeoutMs);
     ctx.note({ type: "elected", term: this.term });
     this.reportRole(ctx);
   }
@@ -217,7 +234,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       return this.makeWay(ctx);
     }
     for (const progress of leadership.progress.values()) progress.beginPeriod();
-    ctx.setTimer("quorum", this.config.electionMs);
+    ctx.setTimer("quorum", this.timeoutMs);
   }
 
   get isStalled(): boolean {
@@ -401,7 +418,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   private startTransfer(ctx: LeaderContext, leadership: Leadership<P>, id: RequestId | undefined, to: NodeId): void {
     this.transfer = { id, to };
     this.rejectReads(ctx, leadership);
-    ctx.setTimer("transfer", this.config.electionMs);
+    ctx.setTimer("transfer", this.timeoutMs);
     this.onProgress(ctx, to, leadership.progress.get(to)!);
   }
 

@@ -281,6 +281,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (loglet.generation.engine !== message.generation.engine) {
       return ctx.note({ type: "engineDiffers", peer: from, generation: message.generation });
     }
+    loglet.log.noteMessage?.(ctx, from);
     loglet.log.onMessage(loglet.context(ctx), from, message.message);
     this.passOutputs(ctx);
   }

@@ -45,6 +45,8 @@ export interface Voter {
   readonly priority: number;
   /** Whether the node may be elected. */
   readonly isEligible: boolean;
+  /** The election timeout, which grows in a slow cluster (log-L12). */
+  readonly timeoutMs: number;
   /**
    * Whether this node has recently heard from a leader, whose lease may therefore still be valid. If so, the node must
    * not vote yet (zab-B21).
@@ -94,7 +96,7 @@ export class Election {
     this.settled = new Map();
     this.enterRound(ctx, voter, this.round + 1);
     ctx.note({ type: "looking", round: this.round });
-    const timeoutMs = ELECTION_TIMEOUTS * this.electionMs;
+    const timeoutMs = ELECTION_TIMEOUTS * voter.timeoutMs;
     ctx.setTimer("election", timeoutMs, timeoutMs);
     this.notifyAll(ctx, voter);
     return this.result(ctx, voter);

@@ -248,6 +248,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       // A node whose disk has lost entries may not lead, because it could not send its whole history to its followers
       // (zab-B25).
       isEligible: this.mayLead(ctx.self) && log.isWhole,
+      timeoutMs: this.timeoutMs,
       isBound: this.config.leaseReads && this.hasRecentLeader(ctx),
     };
   }
@@ -314,7 +315,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
    * comparing the votes decides who leads next.
    */
   protected override resetElectionTimer(ctx: Ctx): void {
-    ctx.setTimer("election", this.config.electionMs, this.config.heartbeatMs);
+    ctx.setTimer("election", this.timeoutMs, this.config.heartbeatMs);
   }
 
   private onLeaderContact(ctx: Ctx): void {
@@ -376,7 +377,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     ctx.cancelTimer("election");
     ctx.cancelTimer("finalize");
     ctx.setTimer("heartbeat", this.config.heartbeatMs);
-    ctx.setTimer("quorum", this.config.electionMs);
+    ctx.setTimer("quorum", this.timeoutMs);
     this.election.notifyAll(ctx, this.voter(ctx));
     this.proposeEpoch(ctx, leadership);
   }
