@@ -43,9 +43,9 @@ etcd:
   - case: HashKV at the revision of a compaction
     original: remembers the hashes of its latest compactions, which cover the removed history
     quorate: hashes the keys at that revision; earlier revisions are rejected
-  - case: a gRPC call at a member that has had no leader for three seconds
-    original: waits for its timeout
-    quorate: "[is sent to another member](../guides/etcd.md#when-a-member-is-cut-off), unless it needs no quorum"
+  - case: a gRPC call at a member that has no leader
+    original: ends after 7 s, and the Go client repeats it
+    quorate: "[waits until its deadline](../guides/etcd.md#when-a-member-is-cut-off); the Go client gets it back sooner, and repeats it"
   - case: a read-only transaction that only compares
     original: is serializable, so its answer may be stale
     quorate: is linearizable
@@ -285,7 +285,7 @@ zookeeper:
   - case: the settings in `conf` and `icfg`
     original: directories end with `version-2`; `icfg` is null in an ensemble
     source: 3.9.4, measured
-    quorate: directories are those of `zoo.cfg`; `initLimit`, `syncLimit` and `electionAlg` are omitted, since they have no effect
+    quorate: directories are those of `zoo.cfg`; `initLimit`, `syncLimit` and `electionAlg` are omitted
     matches: 'conf\.data\w*[dD]ir: .*/version-2"|conf\.(\w+Limit|electionAlg): Quorate undefined|icfg.*original null'
 ethereum:
   - case: the proof of a slot in empty storage

@@ -1,17 +1,16 @@
 /**
- * The gRPC libraries of Python and Node lose no write to a member that cannot serve, with their default options.
- * Go's library is tested through Kubernetes, in kubernetes/isolated-leader.clients.test.ts.
+ * The gRPC libraries of Python and Node get past a member that has restarted behind a firewall, and outlast a loss of the quorum.
+ * Go's library is tested in ../faults, and through Kubernetes in kubernetes/isolated-leader.clients.test.ts.
  */
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import http2 from "node:http2";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 
 import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { post } from "../node/requests.ts";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
@@ -83,39 +82,24 @@ function connectAll(
   };
 }
 
-/** Causes a fault, and waits until a member has noticed that it is cut off. It then asks its clients to reconnect. */
-async function cutOff(cluster: Cluster, name: NodeName, fault: () => void): Promise<void> {
-  const session = http2.connect(`http://${cluster.etcd(name)}`);
-  const stream = session.request({ ":method": "POST", ":path": PUT, "content-type": "application/grpc" });
-  await once(stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, REQUEST.length), REQUEST])).resume(), "close");
-  fault();
-  await once(session, "goaway");
-  session.destroy();
-}
-
-test("no write fails while the leader is cut off, or after it has restarted behind a firewall", (t) =>
+test("no write fails after the leader has restarted behind a firewall", (t) =>
   withCluster({ proxied: true, services: "etcd" }, async (cluster) => {
     const leader = await cluster.leader();
     const write = connectAll(t, cluster, leader);
     await write("at first");
-    await cutOff(cluster, leader, () => cluster.network.isolate(leader));
-    await until("the others have a leader", async () => (await cluster.leader()) !== leader);
-    await write("with old connections");
-    await connectAll(t, cluster, leader)("with new connections");
+    cluster.network.isolate(leader);
     await cluster.kill(leader);
     await cluster.launch(leader).serves("etcd");
     await Promise.all([write("after the restart"), connectAll(t, cluster, leader)("new, after the restart")]);
   }));
 
-test("writes outlast a short loss of the quorum", (t) =>
+test("writes outlast a loss of the quorum that is longer than the request timeout", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const others = cluster.others("n1").map((name) => cluster.process(name));
-    await cutOff(cluster, "n1", () => others.forEach((other) => other.pause()));
+    for (const other of others) other.pause();
+    await until("n1 has no leader", async () => (await cluster.status("n1")).group.leader === null);
     const written = connectAll(t, cluster, "n1", ALL)("during the outage");
-    await until("writes were turned away", async () => {
-      const metrics = await (await fetch(`http://${cluster.http("n1")}/metrics`)).text();
-      return Number(/grpc_code="Unavailable",grpc_method="Put".* (\d+)$/m.exec(metrics)?.[1]) >= 2;
-    });
+    await assert.rejects(post(`${cluster.etcd("n1")}/v3/kv/put`, { key: btoa("k") }), /request timed out/);
     for (const other of others) other.resume();
     await written;
   }));

@@ -65,14 +65,18 @@ test("a voter with a disk that hangs is not part of a quorum, and both health ch
     for (const answer of await health(cluster, victim)) assert.match(answer, /^200/);
   }));
 
-test("a member with a disk that hangs sends its clients away, and serves again afterwards", (t) =>
+test("a follower with a disk that hangs behaves like one without a leader, and serves again afterwards", (t) =>
   withFreezable(t, { services: "etcd,zookeeper,transactions" }, async (cluster, victim, disk) => {
     const other = cluster.others(victim)[0]!;
     const transactions = new Transactions({ endpoints: [cluster.http(other)] });
     t.after(() => transactions.close());
     const [etcd, key] = [`${cluster.etcd(victim)}/v3`, btoa("a")];
     const body = JSON.stringify({ create_request: { key } });
-    const watch = await fetch(`http://${etcd}/watch`, { method: "POST", body });
+    const watch = await fetch(`http://${etcd}/watch`, {
+      method: "POST",
+      body,
+      headers: { "Grpc-Metadata-hasleader": "true" },
+    });
     let events = "";
     void watch.text().then((text) => (events = text), String);
     const session = await zookeeperAt(t, cluster, victim);
@@ -82,8 +86,9 @@ test("a member with a disk that hangs sends its clients away, and serves again a
     await zookeeperAt(t, cluster, other);
     await transactions.run((tx) => tx.keyspace("etcd").put("b", "1"), { key: "a" });
     await until("the watch and the connection end", () => events !== "" && session.isClosed);
-    assert.match(events, /the disk of this node/);
-    await assert.rejects(post(`${etcd}/kv/range`, { key }), /the disk of this node/);
+    assert.match(events, /no leader/);
+    await assert.rejects(post(`${etcd}/kv/range`, { key }), /request timed out/);
+    await post(`${etcd}/kv/range`, { key, serializable: true });
     await assert.rejects(RawClient.connect(t, cluster.base(victim) + 3, { host: cluster.host }));
     await until("transactions are refused", () =>
       committed().then(

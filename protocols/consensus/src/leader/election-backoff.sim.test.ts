@@ -53,7 +53,10 @@ for (const engine of ENGINE_NAMES) {
       const random = new Random(seed);
       starve(group, random, 60_000);
       const { writes, ledShare } = starve(group, random, 180_000);
-      assert.ok(writes >= 25 && ledShare > 0.8, `seed ${seed}: ${writes} writes, and a leader for ${ledShare} of the time`);
+      assert.ok(
+        writes >= 25 && ledShare > 0.8,
+        `seed ${seed}: ${writes} writes, and a leader for ${ledShare} of the time`,
+      );
       group.simulation.runFor(180_000);
       assert.ok(failsOverQuickly(group), `seed ${seed}: the timeout shrinks again`);
     }

@@ -90,6 +90,7 @@ export class TestGroup<Result> {
     group.status = () => ({ ...status(), ...changes });
     Object.defineProperties(group, {
       isLeader: { value: group.status().role === "leader", configurable: true },
+      isCutOff: { value: group.status().leader === undefined, configurable: true },
       peers: { value: peers ?? group.peers, configurable: true },
     });
   }

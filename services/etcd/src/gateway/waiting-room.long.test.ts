@@ -11,12 +11,12 @@ import { bytesOf } from "../wire/binary.ts";
 import { putRequestMessage, rangeRequestMessage, txnRequestMessage } from "../wire/index.ts";
 import { type Member, TestCluster } from "./harness.fixture.ts";
 
-const NO_LEADER = "etcdserver: no leader";
-const SOON = { "grpc-timeout": "3S" };
+const NO_LEADER = "14 etcdserver: no leader";
+const PATIENT = { "grpc-timeout": "1H" };
+const GO = { ...PATIENT, "client-api-version": "3.5.0" };
 const key = bytesOf("key");
 const range = rangeRequestMessage.create({ key, serializable: true });
 const REQUESTS = {
-  LeaseKeepAlive: new Uint8Array(),
   Put: putRequestMessage.toBytes(putRequestMessage.create({ key })),
   Range: rangeRequestMessage.toBytes(range),
   Txn: txnRequestMessage.toBytes(
@@ -28,11 +28,11 @@ function urlOf({ address }: Member): string {
   return `http://${address.host}:${address.port}`;
 }
 
-/** A connection without a gRPC library, which would hide a call that was turned away by repeating it. */
+/** A connection without a gRPC library, which would hide a GOAWAY by connecting again. */
 class Connection {
   isReady = false;
+  wasAskedToLeave = false;
   readonly ready: Promise<unknown>;
-  readonly goaway: Promise<unknown>;
   readonly closed: Promise<unknown>;
   private readonly session: http2.ClientHttp2Session;
 
@@ -41,14 +41,14 @@ class Connection {
     t.after(() => session.destroy());
     this.session = session;
     this.ready = new Promise((resolve) => session.once("remoteSettings", resolve)).then(() => (this.isReady = true));
-    this.goaway = new Promise((resolve) => session.once("goaway", resolve));
+    session.once("goaway", () => (this.wasAskedToLeave = true));
     this.closed = new Promise((resolve) => session.once("close", resolve));
   }
 
-  /** Resolves to "ok", the status message, or the error of the stream. */
+  /** Resolves to "ok", the status code and message, or the error of the stream. */
   async call(method: keyof typeof REQUESTS, metadata = {}): Promise<string> {
     const message = REQUESTS[method];
-    const path = `/etcdserverpb.${method === "LeaseKeepAlive" ? "Lease" : "KV"}/${method}`;
+    const path = `/etcdserverpb.KV/${method}`;
     const stream = this.session.request({
       ":method": "POST",
       ":path": path,
@@ -57,7 +57,10 @@ class Connection {
     });
     stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message])).resume();
     const answered = once(stream, "response") as Promise<[http2.IncomingHttpHeaders]>;
-    return answered.then(([headers]) => decodeURIComponent(String(headers["grpc-message"] ?? "ok")), String);
+    return answered.then(([headers]) => {
+      const { "grpc-status": code, "grpc-message": text } = headers;
+      return code === undefined ? "ok" : `${String(code)} ${decodeURIComponent(String(text))}`;
+    }, String);
   }
 }
 
@@ -66,47 +69,46 @@ async function start(t: TestContext, requestTimeoutMs: number) {
   t.after(() => cluster.close());
   const member = await cluster.leader();
   const others = [...cluster.members.values()].filter((each) => each !== member);
-  const stopOthers = () => Promise.all(others.map((other) => cluster.stop(other)));
+  const stopOthers = async (): Promise<void> => {
+    await Promise.all(others.map((other) => cluster.stop(other)));
+    await until("the member is cut off", () => member.group.isCutOff);
+  };
   const startOthers = () => Promise.all(others.map(({ name }) => cluster.startMember(name)));
   return { cluster, member, stopOthers, startOthers };
 }
 
-test("a member that is cut off serves the calls that need no quorum, and sends the other clients away", async (t) => {
-  const { cluster, member, stopOthers, startOthers } = await start(t, 60_000);
-  const writer = new Connection(t, member);
-  assert.equal(await writer.call("Put"), "ok");
+test("a write outlasts a loss of the quorum and the request timeout, while reads pass it on the same connection", async (t) => {
+  const { cluster, member, stopOthers, startOthers } = await start(t, 2000);
+  const client = new Connection(t, member);
+  await until("a write succeeds", async () => (await client.call("Put")) === "ok");
+  const { version } = (await cluster.client(member).range("key")).kvs[0]!;
   await stopOthers();
-  await writer.goaway;
-  await new Connection(t, member).goaway;
 
-  const reader = new Connection(t, member);
-  assert.deepEqual([await reader.call("Range"), await reader.call("Txn")], ["ok", "ok"]);
-  await new Connection(t, member).goaway;
-  assert.equal(await reader.call("Put", { hasleader: "true" }), NO_LEADER);
-  // The read must not overtake the write, or the GOAWAY could no longer name the write as unprocessed.
-  const calls = [
-    reader.call("Put", SOON),
-    reader.call("Range", SOON),
-    new Connection(t, member).call("LeaseKeepAlive", SOON),
-  ];
-  for (const outcome of await Promise.all(calls)) assert.match(outcome, /REFUSED_STREAM/);
+  const patient = client.call("Put", PATIENT);
+  assert.deepEqual([await client.call("Range"), await client.call("Txn")], ["ok", "ok"]);
+  assert.equal(await new Connection(t, member).call("Range"), "ok");
+  assert.equal(await client.call("Put", { hasleader: "true" }), NO_LEADER);
+  assert.deepEqual(await Promise.all([client.call("Put"), client.call("Put", GO)]), [
+    "14 etcdserver: request timed out",
+    "4 etcdserver: request timed out",
+  ]);
 
   await startOthers();
-  assert.equal((await cluster.client(member).range("key")).kvs[0]!.version, 1);
+  assert.equal(await patient, "ok");
+  // The Go client repeats its write, so the first attempt must have had no effect.
+  assert.equal((await cluster.client(member).range("key")).kvs[0]!.version, version + 1);
+  assert.equal(client.wasAskedToLeave, false);
 });
 
-test("a write of a gRPC library outlasts the loss of the quorum", async (t) => {
-  const { cluster, member, stopOthers, startOthers } = await start(t, 60_000);
-  const witness = new Connection(t, member);
-  await witness.call("Put");
+test("a member that stops ends the calls that wait for a quorum", async (t) => {
+  const { cluster, member, stopOthers } = await start(t, 60_000);
+  const client = new Connection(t, member);
+  await client.call("Put");
   await stopOthers();
-  await witness.goaway;
-  const written = cluster.client(member).put("key", "value");
-  await until("the write has arrived", async () => {
-    return /^grpc_server_started_total.*grpc_method="Put".* 2$/m.test(await member.node.metrics.registry.metrics());
-  });
-  await startOthers();
-  await written;
+  const waiting = client.call("Put", PATIENT);
+  await client.call("Range");
+  await cluster.stop(member);
+  assert.equal(await waiting, "14 etcdserver: server stopped");
 });
 
 test("a member that has started without a majority is live, but answers no handshake", async (t) => {
@@ -127,10 +129,8 @@ test("a member that has started without a majority is live, but answers no hands
 
 test("a JSON request waits for its timeout at a member that is cut off, which Patroni relies on", async (t) => {
   const { member, stopOthers } = await start(t, 1000);
-  const witness = new Connection(t, member);
-  await witness.call("Put");
+  await new Connection(t, member).call("Put");
   await stopOthers();
-  await witness.goaway;
   const response = await fetch(`${urlOf(member)}/v3/kv/range`, {
     method: "POST",
     body: JSON.stringify({ key: btoa("key") }),

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 
+import { systemClock } from "@quorate/service";
 import { until } from "@quorate/testkit/wait";
 
 import type { JuteWriter } from "../wire/writer.ts";
@@ -77,19 +78,33 @@ test("a server without a leader refuses a client that has seen a later zxid", as
   assert.ok(reader.isReadOnly);
 });
 
-test("a connection stays open if its handshake has waited for a new leader", async (t) => {
-  const { port, server, group } = await serve(t, { tickMs: 100 });
-  const earlier = await RawClient.connect(t, port);
-  group.hold();
-  const connecting = RawClient.connect(t, port);
-  await until(() => server.view.traffic.handshakes === 2);
+test("a server without a leader refuses new clients after one tick, and keeps its own for syncLimit", async (t) => {
+  let now = 0;
+  const { port, group } = await serve(t, { tickMs: 2000, syncLimit: 5, clock: { ...systemClock, now: () => now } });
+  const client = await RawClient.connect(t, port, { timeoutMs: 40_000 });
   group.report({ leader: undefined });
-  await earlier.closed;
+  now = 10_000;
+  await until("new clients are refused", () =>
+    RawClient.connect(t, port).then(
+      () => false,
+      () => true,
+    ),
+  );
+  assert.equal((await client.request(Read.getData, watched)).code, 0);
+  now++;
+  await client.closed;
+});
+
+test("a read-only client is disconnected when the leader returns, and a client that has waited for it stays", async (t) => {
+  const { port, group } = await serve(t, { tickMs: 100, syncLimit: 1000 });
+  const client = await RawClient.connect(t, port);
+  group.report({ leader: undefined });
+  const reader = await until("the server is read-only", async () => {
+    const each = await RawClient.connect(t, port, { readOnly: true });
+    return each.isReadOnly && each;
+  });
   group.report({ leader: "n1" });
-  group.release();
-  const client = await connecting;
-  // Connect another client, because a handshake makes the server check whether it has a leader.
-  await RawClient.connect(t, port);
+  await reader.closed;
   assert.equal((await client.request(Read.getData, watched)).code, 0);
 });
 
