@@ -56,7 +56,7 @@ const REJECTED = `oraclePath=/a -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B
 
 const REPORTED = `electionAlg metricsProvider.className -Dz.leaderServes
   observerMasterPort autopurge.snapRetainCount autopurge.purgeInterval syncEnabled clientPortListenBacklog initLimit
-  syncLimit connectToLearnerMasterLimit peerType portUnification metricsProvider.exportJvmInfo metricsProvider.numWorkerThreads
+  connectToLearnerMasterLimit peerType portUnification metricsProvider.exportJvmInfo metricsProvider.numWorkerThreads
   metricsProvider.maxQueueSize metricsProvider.workerShutdownTimeoutMs -Dznode.container.maxPerMinute -Dlearner.closeSocketAsync
   -Dleader.closeSocketAsync -Dlearner.asyncSending version
   ${`preAllocSize snapCount commitLogCount snapSizeLimitInKb txnLogSizeLimitInKb fsync.warningthresholdms maxResponseCacheSize
