@@ -54,6 +54,8 @@ class Cluster {
     });
     this.write("a", 1, 1);
     this.finish();
+    // Let the election timeout shrink to the configured one, in case the first election was slow (log-L12).
+    this.simulation.runFor(60_000);
     this.leader = this.simulation.process("a")!.leader!;
     this.followers = NODES.filter((node) => node !== this.leader);
     this.events.length = 0;

@@ -10,6 +10,9 @@ import { Program } from "@quorate/testkit/programs";
 import type { CellResult } from "./results.ts";
 
 const RUN_CELL = fileURLToPath(new URL("run-cell.js", import.meta.url));
+/** The exit status of a cell that has not begun, because its clusters did not stay as they were prepared. */
+export const TRY_AGAIN = 75;
+const ATTEMPTS = 3;
 
 /** Whether this user may create the namespaces that a cell needs. */
 export function canRunCells(): boolean {
@@ -23,7 +26,12 @@ export function canRunCells(): boolean {
 export async function runCell(name: string, quorate: string = COMMAND): Promise<CellResult> {
   if (name.startsWith("go")) installPeer("etcd-load");
   const [file, ...args] = inOwnNamespaces([process.execPath, RUN_CELL, name, quorate])!;
-  const program = new Program(file!, args, {}, { stdio: ["ignore", "pipe", "inherit"] });
-  if ((await program.exited) !== 0) throw new Error(`${name} could not be run`);
-  return JSON.parse(program.stdout) as CellResult;
+  // On a busy machine, an election can get in the way while the clients start.
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const program = new Program(file!, args, {}, { stdio: ["ignore", "pipe", "inherit"] });
+    const status = await program.exited;
+    if (status === 0) return JSON.parse(program.stdout) as CellResult;
+    if (status !== TRY_AGAIN) break;
+  }
+  throw new Error(`${name} could not be run`);
 }

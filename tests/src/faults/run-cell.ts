@@ -12,6 +12,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Hosts } from "@quorate/testkit/hosts";
 import { until } from "@quorate/testkit/wait";
 
+import { TRY_AGAIN } from "./cell-process.ts";
 import { CELLS, nameOf } from "./cells.ts";
 import { CLIENTS, type RunningClient } from "./clients.ts";
 import { FAULTS, REACHES } from "./faults.ts";
@@ -34,6 +35,7 @@ const reach = REACHES[reachName];
 
 interface Side {
   readonly members: Members;
+  readonly leader: string;
   readonly victims: readonly string[];
   readonly running: RunningClient;
 }
@@ -53,8 +55,7 @@ async function prepare(members: Members): Promise<Side> {
   const running = await client.start(members, subject);
   clients.push(running);
   for (const name of hidden) hosts.setReachable(name, true);
-  if ((await members.leader()) !== leader) throw new Error("the leader has changed before the fault");
-  return { members, victims, running };
+  return { members, leader, victims, running };
 }
 
 /** Causes the fault, and resolves to what the client has seen from then on. */
@@ -97,6 +98,11 @@ async function run(): Promise<CellResult> {
   await hosts.open(clusters[0]!.directory);
   const sides = await Promise.all(clusters.map(prepare));
   await pause(CALM_MS);
+  for (const { members, leader } of sides) {
+    if ((await members.leader()) === leader) continue;
+    process.exitCode = TRY_AGAIN;
+    throw new Error("the leader has changed, so the fault would hit the wrong member");
+  }
   const [quorate, original] = await Promise.all(sides.map(observe));
   return { date: new Date().toISOString().slice(0, 10), quorate: quorate!, original: original! };
 }
@@ -112,7 +118,7 @@ try {
 } catch (error) {
   console.error(error);
   keepLogs();
-  process.exitCode = 1;
+  process.exitCode ??= 1;
 }
 await Promise.all([...clients, ...clusters].map((each) => each.stop()));
 process.exit();

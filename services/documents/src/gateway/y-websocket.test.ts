@@ -63,8 +63,7 @@ test("a node that stays without a leader disconnects readers", limits, async (t)
   const closed = new Promise((resolve) => {
     provider.on("connection-close", (event) => resolve(event?.code));
   });
-  const status = group.status();
-  t.mock.method(group, "status", () => ({ ...status, leader: undefined }));
+  Object.defineProperty(group, "isCutOff", { value: true });
   for (const tick of [...ticks, ...ticks]) tick();
   assert.equal(await closed, CLOSE.tryLater);
 });

@@ -116,10 +116,17 @@ export const BUGS: readonly PlantedBug[] = [
     scenarios,
     plant({ group }) {
       const submit = group.submit.bind(group);
+      const unanswered = new Set<Uint8Array>();
       group.submit = (command, onResponse) => {
-        if (command[0] === TAG.put && group.log.leader === undefined) submit(command, () => {});
-        return submit(command, onResponse);
+        if (command[0] === TAG.put) unanswered.add(command);
+        return submit(command, (response) => {
+          unanswered.delete(command);
+          onResponse(response);
+        });
       };
+      group.listen(({ type }) => {
+        if (type === "role") for (const command of unanswered) submit(command, () => {});
+      });
     },
   },
 ];
