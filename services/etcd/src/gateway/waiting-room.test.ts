@@ -67,9 +67,9 @@ test("calls outlast the request timeout if they have a deadline, and go on in or
   assert.equal(room.bytes, 0);
 });
 
-test("a call of the Go client is handed back after a tenth of its deadline, or after the request timeout", () => {
+test("a call of the Go client is handed back after a thirtieth of its deadline, or after the request timeout", () => {
   const { events, after, hold } = cutOff();
-  hold("soon", { ...GO, "grpc-timeout": "5S" }).onCancel = () => events.push("cleaned up");
+  hold("soon", { ...GO, "grpc-timeout": "15S" }).onCancel = () => events.push("cleaned up");
   hold("late", { ...GO, "grpc-timeout": "1H" });
   hold("endless", GO);
   assert.deepEqual(after(499), []);

@@ -28,9 +28,9 @@ const CALL_BYTES = 1024;
 const ABANDONED_MS = 30_000;
 /**
  * A call of the Go client is handed back after this share of the time to its deadline. That leaves it time for the other
- * members, and does not use up the client's 100 attempts before the deadline.
+ * members. A smaller share would use up the client's 100 attempts long before a distant deadline.
  */
-const HAND_BACK_SHARE = 0.1;
+const HAND_BACK_SHARE = 1 / 30;
 
 export interface WaitingRoomParts {
   readonly group: Pick<Group<unknown>, "readFault" | "isCutOff">;
