@@ -3,13 +3,12 @@ export { BACKGROUND_SLICE_MS, yieldToRequests } from "./server/background.ts";
 export { changeGroup, type ChangeMembers, type MemberProblem } from "./server/members/change-members.ts";
 export { type HostTls, mutualTls, type PeerTls, PRE_SHARED_KEYS } from "./server/transport/certificates.ts";
 export { type SharedSetting } from "./server/transport/shared-settings.ts";
-export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./core/driver.ts";
+export { DISK_HANGS, Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./core/driver.ts";
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
 export { StorageError } from "@quorate/storage";
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "./core/backup-frames.ts";
 export { transferLeadership } from "./core/group/transfer.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
-export { DISK_HANGS } from "./core/stall-watch.ts";
 export { publicError } from "./core/public-error.ts";
 export {
   firstState,

@@ -22,7 +22,6 @@ import {
 } from "@quorate/kernel";
 import { soon, type Turn } from "@quorate/net/turn";
 
-import { StallWatch } from "./stall-watch.ts";
 import { Timers } from "./timers.ts";
 
 /**
@@ -36,6 +35,14 @@ const MAX_HELD = 100_000;
  * messages.
  */
 const MAX_DEFERRED = 10_000;
+
+/** The disk counts as stalled once records have waited for this long without any write completing. */
+const STALLED_MS = 3000;
+/** A longer gap between two steps counts as only this much waiting, because the event loop may have been paused instead. */
+const MAX_GAP_MS = 1000;
+
+/** Explains a stalled disk to clients and operators. */
+export const DISK_HANGS = "the disk of this node is not completing writes";
 
 /** The methods of a write-ahead log that a driver needs. */
 export interface SharedLog {
@@ -109,7 +116,6 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   private readonly options: DriverOptions<V>;
   private readonly timers: Timers<V["Timer"]>;
-  private readonly stall = new StallWatch(() => this.places.length > 0);
   private readonly writer = new Writer();
   private readonly aside = new Writer();
   private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
@@ -123,6 +129,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private durable: Position = 0;
   /** Positions in the node's write-ahead log of this process's records that are not yet durable. */
   private places: number[] = [];
+  /** How long those records have waited since the disk last completed a write. Each step brings it up to date. */
+  private waitedMs = 0;
   private readonly held = new HeldEffects<Held<V>>();
   private idleDue = false;
   private running = false;
@@ -149,7 +157,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   /** Whether the disk has completed none of the process's writes for a few seconds. */
   get isDiskStalled(): boolean {
-    return this.stall.isStalled;
+    return this.waitedMs > STALLED_MS;
   }
 
   /** Passes one record from the log to the process for recovery. Call this before {@link start}. */
@@ -192,7 +200,6 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.running = false;
     this.stopped = true;
     this.timers.clear();
-    this.stall.stop();
     this.held.clear();
     this.waiting.length = 0;
     this.early = undefined;
@@ -274,7 +281,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (count === 0 || this.stopped) return;
     places.splice(0, count);
     this.durable += count;
-    this.stall.progress();
+    this.waitedMs = 0;
     this.busy = true;
     this.release();
     this.end();
@@ -298,7 +305,6 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     const placeholder = options.placeholderOf?.(record);
     if (placeholder !== undefined) options.records.write(aside, placeholder);
     this.places.push(options.log.append(options.group, writer.view(), aside.view(), options.isHint?.(record)));
-    if (this.running) this.stall.watch();
     return ++this.persisted;
   }
 
@@ -355,8 +361,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   private begin(): void {
+    const now = performance.now();
+    if (this.places.length > 0) this.waitedMs += Math.min(now - this.now, MAX_GAP_MS);
+    this.now = now;
     this.busy = true;
-    this.now = performance.now();
     if (this.idleDue) return;
     this.idleDue = true;
     this.options.turn.whenDrained(this.idle);

@@ -3,10 +3,9 @@
 export { soon, unref } from "@quorate/net/turn";
 
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "../core/backup-frames.ts";
-export type { Driver } from "../core/driver.ts";
+export { DISK_HANGS, type Driver } from "../core/driver.ts";
 export { transferLeadership } from "../core/group/transfer.ts";
 export { HostError, type HostErrorData } from "../core/errors.ts";
-export { DISK_HANGS } from "../core/stall-watch.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";
 export type { GroupOptions } from "../core/group/hosted-group.ts";
 export { publicError } from "../core/public-error.ts";
