@@ -47,8 +47,13 @@ exec "${process.execPath}" "${COMMAND}" zookeeper "\${args[@]}"
     ZOOKEEPER_PORT_OFFSET: "21000",
   };
   const settings = Object.entries(environment).map((pair) => pair.join("="));
-  const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates", "-p", "kazoo_login"];
-  const pytest = [PYTHON, "-m", "pytest", "-q", ...plugins, ...selection];
+  const plugins = ["no:cacheprovider", "kazoo_certificates", "kazoo_login", "kazoo_start"].flatMap((name) => [
+    "-p",
+    name,
+  ]);
+  // Warnings and captured logs would push a failure's cause out of the end of the output, which is all that we show.
+  const output = ["-q", "--disable-warnings", "--show-capture=no", "--tb=short"];
+  const pytest = [PYTHON, "-m", "pytest", ...output, ...plugins, ...selection];
   const { status, stdout } = await run("env", ["-C", directory, ...settings, ...pytest], "", DEADLINE_MS);
   t.diagnostic(stdout.trimEnd().split("\n").at(-1)!);
   assert.equal(status, 0, stdout.slice(-4000));
