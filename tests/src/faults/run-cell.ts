@@ -26,7 +26,8 @@ const AFTERMATH_MS = 8000;
 /** A client has recovered once this many calls in a row have succeeded without a delay. */
 const HEALTHY_CALLS = 10;
 const RECOVERY_MS = 45_000;
-const SAMPLE_MS = 50;
+/** Reading the kernel's list of connections takes so long that doing it more often would delay the clients' calls. */
+const SAMPLE_MS = 250;
 
 const [cellName, command] = process.argv.slice(2);
 const [clientName, faultName, reachName, seconds] = CELLS.find((cell) => nameOf(cell) === cellName)!;
@@ -79,8 +80,8 @@ async function observe({ members, victims, running }: Side): Promise<Seen> {
 }
 
 /**
- * Lists the established TCP connections from this namespace to the members' client ports. Asking the kernel works for
- * every client, including those that do not report their reconnections.
+ * Lists the TCP connections from this namespace to the members' client ports, including those that are being closed.
+ * Asking the kernel works for every client, including those that do not report their reconnections.
  */
 function connectionsTo(members: Members): readonly string[] {
   // The kernel prints an address in hexadecimal with its bytes reversed. Java's sockets are in the table for IPv6.
@@ -89,9 +90,10 @@ function connectionsTo(members: Members): readonly string[] {
     const bytes = hosts.clientAddress(name).split(".").toReversed();
     return `${bytes.map((byte) => hex(Number(byte), 2)).join("")}:${hex(members.port, 4)}`;
   });
-  const established = new RegExp(`\\S+ \\w*(${remotes.join("|")}) 01 `, "g");
+  // The state 02 is that of an attempt which has not been answered.
+  const connection = new RegExp(`\\S+ \\w*(${remotes.join("|")})(?= (?!02))`, "g");
   const tables = ["/proc/net/tcp", "/proc/net/tcp6"].filter((file) => fs.existsSync(file));
-  return tables.flatMap((file) => fs.readFileSync(file, "latin1").match(established) ?? []);
+  return tables.flatMap((file) => fs.readFileSync(file, "latin1").match(connection) ?? []);
 }
 
 async function run(): Promise<CellResult> {
