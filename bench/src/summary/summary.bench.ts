@@ -1,5 +1,5 @@
 /**
- * Compares every product with its original, by running short forms of the other benchmarks. It takes about five
+ * Compares every product with its original, by running short forms of the other benchmarks. It takes about six
  * minutes on two cores, and needs the peers that `npm run peers -- debian etcd hocuspocus redis solidity` installs.
  *
  *     npm run bench -w bench -- summary [--write] [--only etcd,serf]
