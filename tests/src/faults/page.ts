@@ -40,11 +40,11 @@ export function report(results: Results): string {
 
 /** Returns a cell's result for the terminal, with the errors that the page leaves out. */
 export function details(name: string, result: CellResult): string {
-  const lines = (["quorate", "original"] as const).flatMap((side) => {
+  const lines = (["quorate", "original"] as const).map((side) => {
     const seen = result[side];
     const figures = Object.entries(COLUMNS).map(([title, of]) => `${title.toLowerCase()}: ${of(seen)}`);
     const errors = Object.entries(seen.errors).map(([error, count]) => `    ${count} × ${error}`);
-    return [`  ${side.padEnd(8)} calls: ${seen.calls}; ${figures.join("; ")}`, ...errors];
+    return [`  ${side.padEnd(8)} calls: ${seen.calls}; ${figures.join("; ")}`, ...errors].join("\n");
   });
   return [`${name}: ${verdictOf(result)}`, ...lines].join("\n");
 }

@@ -30,7 +30,7 @@ test("the disk is stalled after three seconds without a completed write, which a
     onNote: ignore,
     onError: assert.ifError,
     onFatal: assert.ifError,
-    stopped: undefined as never,
+    stopped: undefined,
   });
   /** Lets time pass with a step after each interval, as heartbeats cause. */
   const isStalledAfter = (ms: number, intervalMs = 100): boolean => {
