@@ -47,7 +47,7 @@ export function seenIn(lines: readonly string[], reconnections: number, hasRecov
  * varies between runs of the same server. It counts only if it is higher by more than five, which are the calls of one
  * second, and by more than a quarter.
  */
-export function isWorse(seen: Seen, than: Seen): boolean {
+function isWorse(seen: Seen, than: Seen): boolean {
   if (seen.hasRecovered !== than.hasRecovered) return than.hasRecovered;
   return (
     seen.lostSessions > than.lostSessions ||
