@@ -1,5 +1,5 @@
 /**
- * Compares every product with its original, by running short forms of the other benchmarks. It takes about seven
+ * Compares every product with its original, by running short forms of the other benchmarks. It takes about eight
  * minutes on two cores, and needs the peers that `npm run peers -- debian etcd hocuspocus redis redlock solidity` installs.
  *
  *     npm run bench -w bench -- summary [--write] [--only etcd,serf]

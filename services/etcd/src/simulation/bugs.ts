@@ -85,8 +85,8 @@ export const BUGS: readonly PlantedBug[] = [
     sentence: "a restarted member answers no client until it has caught up once (replica-S25)",
     breaks: ["monotonic-reads"],
     scenarios: ["crash-unsynced", "swarm"],
-    plant(_host, { early }) {
-      Object.defineProperty(early, "mustWait", { value: false });
+    plant(_host, { room }) {
+      room.mustWait = () => false;
     },
   },
   {
@@ -116,10 +116,17 @@ export const BUGS: readonly PlantedBug[] = [
     scenarios,
     plant({ group }) {
       const submit = group.submit.bind(group);
+      const unanswered = new Set<Uint8Array>();
       group.submit = (command, onResponse) => {
-        if (command[0] === TAG.put && group.log.leader === undefined) submit(command, () => {});
-        return submit(command, onResponse);
+        if (command[0] === TAG.put) unanswered.add(command);
+        return submit(command, (response) => {
+          unanswered.delete(command);
+          onResponse(response);
+        });
       };
+      group.listen(({ type }) => {
+        if (type === "role") for (const command of unanswered) submit(command, () => {});
+      });
     },
   },
 ];
