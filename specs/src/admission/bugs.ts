@@ -6,11 +6,13 @@ import {
   type AdmissionConfig,
   type AdmissionMessage,
   type AdmissionVocabulary,
+  type Attendee,
   type Charter,
   listedId,
   type Objection,
   type Page,
   type Report,
+  type Roll,
   type Verdict,
 } from "@quorate/consensus/admission";
 import type { Context, NodeId } from "@quorate/kernel";
@@ -125,7 +127,7 @@ class BeginsWithFounders extends Admission {
 }
 
 class BeginsWithoutAgreement extends Admission {
-  protected override hasSameRosters(): boolean {
+  protected override haveVotersSameRosters(): boolean {
     return true;
   }
 }
@@ -164,6 +166,79 @@ class KeepsAllSightings extends Admission {
   }
 }
 
+/** Planted bug: founders compare their members, but not what they begin with. */
+class FoundsWithAnyState extends Admission {
+  protected override objectionTo(report: Report): Objection | undefined {
+    return super.objectionTo({ ...report, origin: this.config.origin });
+  }
+}
+
+class JoinsWithAnyState extends Admission {
+  protected override fitsFirstState(): boolean {
+    return true;
+  }
+}
+
+/** Planted bug: an empty disk stays with the first cluster that it hears from, even if that has been restored since. */
+class StaysWithFirstOffer extends Admission {
+  protected override yieldToOlder(own: Charter): void {
+    if (this.page.isEntered) super.yieldToOlder(own);
+  }
+}
+
+class RestoredClusterYields extends Admission {
+  protected override isSecond(own: Charter, other: Charter): boolean {
+    return super.isSecond({ ...own, origin: other.origin }, other);
+  }
+}
+
+class IgnoresSuccessor extends Admission {
+  protected override yieldToSuccessor(): void {}
+}
+
+class WaitsForLearners extends Admission {
+  protected override haveVotersSameRosters(): boolean {
+    const { learners } = this.membersOfNewGroup();
+    return super.haveVotersSameRosters() && learners.every((id) => this.fellows.some(({ diskId }) => diskId === id));
+  }
+}
+
+/** Planted bug: counts a voter that is absent as one that abstains, has an empty log, and agrees to anything. */
+class ResumesWithoutVoter extends Admission {
+  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+    const absent = this.voters.filter((id) => !nodes.some(({ diskId }) => diskId === id));
+    const imagined = absent.map((diskId) => ({ diskId, run: "", abstains: true, end: { term: 0, index: 0 }, rosters: [] }));
+    const roll = nodes.some(({ abstains }) => abstains) ? super.rollAmong([...nodes, ...imagined]) : undefined;
+    return roll && { ...roll, voters: roll.voters.filter((id) => !absent.includes(id)) };
+  }
+}
+
+class ResumesFromShortestLog extends Admission {
+  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+    return super.rollAmong(nodes.map(({ end, ...node }) => ({ ...node, end: end && { term: 0, index: -end.index } })));
+  }
+}
+
+/** Planted bug: resumes as soon as one disk abstains, although the others are a majority. */
+class ResumesWithMajority extends Admission {
+  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+    const abstains = nodes.some((node) => node.abstains);
+    return super.rollAmong(nodes.map((node) => ({ ...node, abstains })));
+  }
+}
+
+class ResumesOnOwnWord extends Admission {
+  protected override haveAllVoted(): boolean {
+    return true;
+  }
+}
+
+class ResumesUnasked extends Admission {
+  constructor(config: AdmissionConfig) {
+    super({ ...config, resumesUnasked: true });
+  }
+}
+
 export interface AdmissionMutant {
   readonly bug: Bug;
   readonly Admission: Software["Admission"];
@@ -178,6 +253,8 @@ const PLAIN: Settings = {
   changes: 0,
   twins: 0,
   refounds: 0,
+  disasters: 0,
+  unasked: 1,
   deedMs: 100,
 };
 
@@ -292,7 +369,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "begins-without-agreement",
-    "a voter begins a group only when all members have reported the same rosters (admission-A7)",
+    "a voter begins a group only when all voters have reported the same rosters (admission-A7)",
     ["I4", "I2"],
     BeginsWithoutAgreement,
     { losses: 1, changes: 1 },
@@ -330,4 +407,15 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     KeepsAllSightings,
     { losses: 1 },
   ),
+  planted("founds-with-any-state", "founders with different first states do not agree (admission-A1)", ["I9"], FoundsWithAnyState, { disasters: 1 }),
+  planted("joins-with-any-state", "a restored disk joins only a cluster that began with its state (admission-A2)", ["I9"], JoinsWithAnyState, { disasters: 1 }),
+  planted("stays-with-first-offer", "an empty disk prefers a restored cluster to what is left of the old one (admission-A2)", ["liveness"], StaysWithFirstOffer, { nodes: 4, losses: 1, disasters: 1 }),
+  planted("waits-for-learners", "a new group begins although a learner is down (admission-A7)", ["liveness"], WaitsForLearners, { changes: 2, deedMs: 300 }),
+  planted("restored-cluster-yields", "a restored cluster does not yield to the older one (admission-A8)", ["I6", "liveness"], RestoredClusterYields, { disasters: 1 }),
+  planted("ignores-successor", "the members of a cluster that was replaced stop when they meet its successor (admission-A10)", ["liveness"], IgnoresSuccessor, { disasters: 1 }),
+  planted("resumes-without-voter", "a cluster resumes only when every voter is present (admission-A11)", ["I10"], ResumesWithoutVoter, { disasters: 2 }),
+  planted("resumes-from-shortest-log", "a cluster resumes from the latest log (admission-A11)", ["I2"], ResumesFromShortestLog, { disasters: 2 }),
+  planted("resumes-with-majority", "a cluster resumes only if the disks that abstain leave no majority (admission-A11)", ["I10"], ResumesWithMajority, { losses: 2 }, ["partitions"]),
+  planted("resumes-on-own-word", "the heir acts only when all voters have voted for its roll (admission-A11)", ["I10"], ResumesOnOwnWord, { twins: 1 }),
+  planted("resumes-unasked", "a cluster resumes only when an operator says so, unless its settings allow it (admission-A11)", ["I10"], ResumesUnasked, { disasters: 2, unasked: 0 }),
 ];

@@ -4,7 +4,6 @@
  */
 
 import {
-  type Configuration,
   type EngineName,
   type Index,
   type LogRequest,
@@ -20,9 +19,11 @@ import {
   type AdmissionMessage,
   type AdmissionRequest,
   type AdmissionVocabulary,
+  type AdmittedGroup,
   type Contact,
   type GroupView,
   nameOf,
+  NO_ORIGIN,
   replacementIn,
   type Standing,
 } from "@quorate/consensus/admission";
@@ -43,6 +44,7 @@ export interface Software {
   readonly engine: EngineName;
   /** Whether the transport can answer the run that has sent a message, as a server's can and a library's cannot. */
   readonly canAnswer: boolean;
+  readonly resumesUnasked: boolean;
 }
 
 export interface Hardware extends Omit<Effects<MachineVocabulary>, "persist"> {
@@ -75,6 +77,8 @@ export class Host {
   private known: readonly Contact[] = [];
   /** The commit index that was last stored for each group. */
   private readonly committed: Map<number, Index>;
+  /** The snapshots that the logs have asked for. They are sent at the next poll, because steps must not nest. */
+  private readonly wantedSnapshots: { readonly group: number; readonly to: NodeId }[] = [];
   private isStopped = false;
   /** These stand for what the admission process was last told. */
   private described = "";
@@ -95,11 +99,12 @@ export class Host {
       seed,
       contacts,
       address: contacts.find((contact) => contact.name === name)!.address,
-      founders: volume.isJoiner ? [] : founders,
-      founding,
+      founders: volume.restored?.founders ?? (volume.isJoiner ? [] : founders),
+      founding: volume.restored ? "majority" : founding,
       foundsAlone: founding === "all" && founders.length === 1,
       mayRejoin: true,
-      replaces: [],
+      origin: volume.restored?.origin ?? NO_ORIGIN,
+      resumesUnasked: software.resumesUnasked,
       storedGroups: [],
       isDamaged: volume.isDamaged,
       position: this.durablePosition,
@@ -138,9 +143,9 @@ export class Host {
     }
     const part = this.running.get(frame.group);
     const isAccepted = frame.run === this.run || frame.run === this.peer(frame.from)?.run;
-    if (isAccepted && frame.toRun === this.run && frame.toDisk === part?.self) {
-      part.process.onMessage(part, frame.fromDisk, frame.message);
-    }
+    if (!isAccepted || frame.toRun !== this.run || frame.toDisk !== part?.self) return;
+    if (frame.message.type === "snapshot") this.ask(frame.group, OWN_REQUEST, { ...frame.message, type: "install" });
+    else part.process.onMessage(part, frame.fromDisk, frame.message);
   }
 
   /** @param timer - The number of a group, or 0 for the admission process, then a space and that process's timer. */
@@ -175,15 +180,16 @@ export class Host {
   private poll(): void {
     // Without the jitter, positions and heartbeats could fill a narrow link just before every append, for ever.
     this.hardware.setTimer("poll", POLL_MS, POLL_MS / 10);
-    const groups = [...this.logs].map(([group, log]) => viewOf(group, log));
+    const groups = [...this.logs].map(([group, log]) => viewOf(group, log, this.running.has(group)));
     const contacts = this.contacts;
     this.known = [...contacts, ...this.settings.contacts];
-    const described = JSON.stringify([groups.map(({ leader, committed }) => [leader, committed?.index]), contacts]);
+    const described = JSON.stringify([groups.map(({ leader, committed, end }) => [leader, committed?.index, end]), contacts]);
     if (described !== this.described) this.tell({ type: "host", groups, contacts });
     this.described = described;
     const position = this.durablePosition;
     if (position !== this.position) this.tell({ type: "position", position });
     this.position = position;
+    for (const { group, to } of this.wantedSnapshots.splice(0)) this.sendSnapshot(group, to);
     for (const { group, diskId } of this.standing?.replacements ?? []) {
       const changes = replacementIn(this.logs.get(group)!.configuration, diskId);
       if (changes.length > 0) this.ask(group, OWN_REQUEST, { type: "reconfigure", changes, basedOn: undefined });
@@ -212,33 +218,46 @@ export class Host {
       this.running.clear();
       this.isStopped = standing.verdict.type !== "outdated";
     }
-    for (const { group, initial } of standing.groups) {
-      if (!this.running.has(group)) this.startGroup(group, standing.diskId, initial);
+    for (const admitted of standing.groups) {
+      if (!this.running.has(admitted.group)) this.startGroup(admitted, standing.diskId);
     }
   }
 
-  private startGroup(group: number, diskId: NodeId, initial: Configuration | undefined): void {
+  private startGroup({ group, initial, isResumed }: AdmittedGroup, diskId: NodeId): void {
     const { hardware } = this;
     const log = this.logs.get(group)!;
-    if (initial !== undefined) log.beginWith(initial, initial.voters[(group - 1) % initial.voters.length]);
+    if (initial !== undefined) log.beginWith(initial, initial.voters[(group - 1) % initial.voters.length], isResumed);
     const part = new Part<VirtualLogVocabulary>(diskId, log, {
       ...this.effectsOf(group),
-      send: (toDisk, message) => {
-        const { run, settings } = this;
-        const peer = toDisk === diskId ? { run, isOpen: true } : this.peer(nameOf(toDisk));
-        if (peer?.isOpen !== true) return;
-        const header = { from: settings.name, run, toRun: peer.run, fromDisk: diskId, toDisk };
-        hardware.send(this.addressOf(nameOf(toDisk)), { type: "log", group, ...header, message });
-      },
+      send: (to, message) => this.sendInGroup(group, to, message),
       persist: (record) => hardware.persist({ type: "log", group, record }),
       reply: (id, response) => (id === OWN_REQUEST ? undefined : hardware.reply(id, response)),
-      output: (output) => (output.type === "committed" ? hardware.output({ ...output, group }) : undefined),
+      output: (output) => {
+        if (output.type === "committed") hardware.output({ ...output, group });
+        else if (output.type === "snapshotWanted") this.wantedSnapshots.push({ group, to: output.to });
+      },
     });
     this.running.set(group, part);
     hardware.output({ type: "started", group, initial });
     log.onStart(part);
     const index = this.committed.get(group);
     if (index !== undefined) this.ask(group, OWN_REQUEST, { type: "committed", index });
+  }
+
+  private sendInGroup(group: number, toDisk: NodeId, message: Extract<Frame, { type: "log" }>["message"]): void {
+    const { run, settings } = this;
+    const fromDisk = this.standing!.diskId;
+    const peer = toDisk === fromDisk ? { run, isOpen: true } : this.peer(nameOf(toDisk));
+    if (peer?.isOpen !== true) return;
+    const header = { from: settings.name, run, toRun: peer.run, fromDisk, toDisk };
+    this.hardware.send(this.addressOf(nameOf(toDisk)), { type: "log", group, ...header, message });
+  }
+
+  /** Only a log that was resumed needs this, because no other lacks its first entries. The log asks again if it gets lost. */
+  private sendSnapshot(group: number, to: NodeId): void {
+    const log = this.logs.get(group)!;
+    this.sendInGroup(group, to, { type: "snapshot", meta: log.snapshotMeta(log.commitIndex) });
+    this.ask(group, OWN_REQUEST, { type: "snapshotFailed", to });
   }
 
   private sendAdmission(to: NodeId, message: AdmissionMessage): void {
@@ -271,10 +290,11 @@ export class Host {
   }
 }
 
-function viewOf(group: number, log: VirtualLog): GroupView {
+function viewOf(group: number, log: VirtualLog, isRunning: boolean): GroupView {
   const { configuration, configurationIndex: index, commitIndex, role, leader } = log;
   const isCommitted = index <= commitIndex && configuration.outgoing.length === 0;
   const other = leader === undefined ? "none" : "other";
   const committed = isCommitted ? { configuration, index } : undefined;
-  return { group, leader: role === "leader" ? "self" : other, committed };
+  const end = isRunning && leader !== undefined ? undefined : log.end;
+  return { group, leader: role === "leader" ? "self" : other, committed, end };
 }

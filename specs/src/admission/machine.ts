@@ -64,8 +64,8 @@ export class Machine implements Process<MachineVocabulary> {
   onRequest(ctx: Ctx, id: RequestId, request: MachineRequest): void {
     this.ctx = ctx;
     if (request.type === "restart") this.onStart(ctx);
-    else if (request.type === "init") this.host?.tell(request);
-    else this.host?.ask(request.group, id, request.request);
+    else if (request.type === "log") this.host?.ask(request.group, id, request.request);
+    else this.host?.tell({ type: request.type });
   }
 
   onDurable(ctx: Ctx, position: Position): void {

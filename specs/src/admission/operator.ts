@@ -6,11 +6,12 @@
  * the shrinker. A deed does nothing if it would go beyond what the admission process claims to survive.
  */
 
-import { type Configuration, type MembershipChange, members } from "@quorate/consensus";
+import { type Configuration, type EngineName, type MembershipChange, members } from "@quorate/consensus";
 import { listedId, nameOf, type Standing } from "@quorate/consensus/admission";
 import type { NodeId, Random } from "@quorate/kernel";
 import type { RunView } from "@quorate/lab";
 
+import { Disasters } from "./disasters.ts";
 import type { Machine } from "./machine.ts";
 import { type Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
@@ -33,6 +34,10 @@ export const DEEDS = [
   "add",
   "remove",
   "wipe founders",
+  "change role",
+  "restore",
+  "recover",
+  "roll back all",
 ] as const;
 export type Deed = (typeof DEEDS)[number];
 
@@ -44,7 +49,13 @@ const MOST_MEMBERS = 5;
 const CHORES_MS = 200;
 const LAST_GROUP = 2;
 
+/** The deeds that touch no volume and no setting. No others are done while one cluster gives way to the next. */
+const HARMLESS: ReadonlySet<Deed> = new Set(["restart", "switch off", "mix up"]);
+
 export class Operator {
+  readonly disasters: Disasters;
+  /** Set once the faults have ended, so that no deed that is under way does further harm. */
+  isDone = false;
   private readonly run: RunView<MachineVocabulary, Machine>;
   private readonly truth: Truth;
   private readonly recklessness: Recklessness;
@@ -56,7 +67,8 @@ export class Operator {
   private detoursToCopies = 0;
   private names: number;
 
-  constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, recklessness: Recklessness) {
+  constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, recklessness: Recklessness, engine: EngineName) {
+    this.disasters = new Disasters(run, truth, this, engine);
     this.run = run;
     this.truth = truth;
     this.recklessness = recklessness;
@@ -66,7 +78,7 @@ export class Operator {
 
   /** @param forMs - How long the deed's effect lasts, if it ends. */
   perform(deed: Deed, site: Site, random: Random, forMs: number): void {
-    if (this.truth.isBeyondRepair) return;
+    if (this.truth.isBeyondRepair || (this.truth.isBetweenClusters && !HARMLESS.has(deed))) return;
     switch (deed) {
       case "init":
         return this.init(site);
@@ -75,7 +87,7 @@ export class Operator {
       case "switch off":
         return this.switchOff(site, forMs);
       case "add group":
-        return this.addGroup(random, forMs);
+        return this.addGroup(() => random.below(forMs + 1));
       case "wipe":
         return this.wipe(site);
       case "damage":
@@ -99,7 +111,34 @@ export class Operator {
         return this.remove(site);
       case "wipe founders":
         return this.wipeFounders(forMs);
+      case "change role":
+        return this.changeRole(site);
+      case "restore":
+        return this.disasters.restore(random, forMs);
+      case "recover":
+        return this.disasters.recover(site);
+      case "roll back all":
+        return this.disasters.rollBackAll(random, forMs);
     }
+  }
+
+  /** Whether the cluster is in good enough order for the truth to tell what its successor must be like. */
+  get mayGiveUp(): boolean {
+    const { truth } = this;
+    const foundsAlone = truth.sites.some(({ settings }) => settings?.founding === "all" && settings.founders.length === 1);
+    const isInOrder = truth.committed.size > 0 && truth.isSettled && this.hasEverybodyServed && !this.hasCopyAtAddress;
+    return isInOrder && !this.isDone && !truth.mayFoundAgain && !foundsAlone;
+  }
+
+  /** Gives the cluster up. Its members are about to get other volumes, or to be replaced. */
+  giveUp(): void {
+    this.dismissFormerMembers();
+    this.snapshots.clear();
+    for (const twin of this.truth.twins.filter(({ volume }) => volume.isCopy)) {
+      twin.settings = undefined;
+      this.empty(twin, true);
+    }
+    this.truth.giveUp();
   }
 
   restart(site: Site): void {
@@ -140,8 +179,12 @@ export class Operator {
   }
 
   /** Does what a server and its supervisor do after a verdict: a volume that the cluster does not need is set aside. */
-  onVerdict(site: Site, { verdict, hasServed }: Standing): void {
-    const isUnneeded = verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed);
+  onVerdict(site: Site, { verdict, hasServed, charter }: Standing): void {
+    if (verdict?.type === "resumes") this.restart(site);
+    // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty volume.
+    const isGivenUp = this.truth.former.has(charter?.id ?? "") && this.isMember(site);
+    const hasStopped = verdict !== undefined && verdict.type !== "outdated";
+    const isUnneeded = verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed) || (isGivenUp && hasStopped);
     if (isUnneeded && !(site.isTwin && site.volume.isCopy)) this.empty(site, true);
   }
 
@@ -293,12 +336,12 @@ export class Operator {
 
   // Members and groups.
 
-  private addGroup(random: Random, withinMs: number): void {
+  addGroup(delayMs: () => number): void {
     for (const site of this.truth.sites) {
       const { settings } = site;
       if (settings === undefined || settings.groups.includes(LAST_GROUP)) continue;
       site.settings = { ...settings, groups: [...settings.groups, LAST_GROUP] };
-      this.run.after(random.below(withinMs + 1), () => this.restart(site));
+      this.run.after(delayMs(), () => this.restart(site));
     }
   }
 
@@ -325,13 +368,24 @@ export class Operator {
     if (!truth.charters.every((charter) => truth.survives(charter, []))) truth.members.set(name, site);
   }
 
+  /** Makes a voter a learner, or the reverse. */
+  private changeRole(site: Site): void {
+    const { truth } = this;
+    if (truth.committed.size === 0 || !truth.isSettled || !this.isMember(site)) return;
+    const { name } = site.settings!;
+    const toggle = (): unknown => truth.learners.delete(name) || truth.learners.add(name);
+    toggle();
+    if (!truth.charters.every((charter) => truth.survives(charter, []))) toggle();
+  }
+
   /** Asks each group's leader for the next change that the group lacks. */
   private doChores(): void {
     this.run.after(CHORES_MS, () => this.doChores());
+    this.disasters.ask();
     if (this.truth.isSettled) return;
     for (const { address } of this.truth.sites) {
       const host = this.run.process(address)?.host;
-      if (host?.standing?.clusterId !== this.truth.first) continue;
+      if (host?.standing?.charter?.id !== this.truth.first) continue;
       for (const [group, { role, configuration }] of host.logs) {
         const changes = role === "leader" ? this.changesOf(configuration).slice(0, 1) : [];
         const request = { type: "reconfigure", changes, basedOn: undefined } as const;
@@ -344,9 +398,14 @@ export class Operator {
     const wanted = this.truth.members;
     const added = [...wanted].filter(([name]) => listedId(configuration, name) === undefined);
     const removed = members(configuration).filter((id) => !wanted.has(nameOf(id)));
+    const { voters, learners, promotable } = configuration;
+    const isLearner = (id: NodeId): boolean => this.truth.learners.has(nameOf(id));
+    const promoted = learners.filter((id) => !isLearner(id) && !promotable.includes(id));
     return [
       ...added.map(([node, { address }]) => ({ type: "add", node, as: "voter", address }) as const),
       ...removed.map((node) => ({ type: "remove", node }) as const),
+      ...voters.filter(isLearner).map((node) => ({ type: "demote", node }) as const),
+      ...promoted.map((node) => ({ type: "promote", node }) as const),
     ];
   }
 

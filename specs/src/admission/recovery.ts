@@ -40,7 +40,16 @@ export class Recovery {
     this.commitIndexOf = commitIndexOf;
     this.patientUntil = run.now + PATIENCE_MS;
     const [charter] = truth.charters;
+    operator.isDone = true;
     if (truth.first === "" || truth.isBeyondRepair) return;
+    if (truth.learners.size > 0 && truth.isSettled && truth.committed.size === 1) {
+      // Learners that are down must not keep a new group from beginning (admission-A7).
+      this.minority = [...truth.members].filter(([name]) => truth.learners.has(name)).map(([, site]) => site);
+      operator.addGroup(() => 0);
+      this.marks.set(2, 0);
+      run.mark("learner-off");
+      return;
+    }
     // The best informed members go first, because the others then have the most to find out.
     const progress = ({ volume }: Site): number => volume.log.length;
     for (const site of [...truth.members.values()].toSorted((a, b) => progress(b) - progress(a))) {
@@ -54,6 +63,7 @@ export class Recovery {
     const { truth, run, minority } = this;
     for (const site of truth.sites) this.turn(site, minority?.includes(site) !== true);
     if (truth.isBeyondRepair) return this.secondCluster();
+    if (truth.isBetweenClusters) return "no cluster takes the place of the one that was given up";
     if (truth.first === "") return this.found();
     for (const { address } of truth.sites) {
       for (const [group, { role }] of run.process(address)?.host?.logs ?? []) {
@@ -67,6 +77,7 @@ export class Recovery {
     }
     if (minority !== undefined && minority.length > 0) run.mark("minority-off");
     this.minority = undefined;
+    if (truth.isSettled) truth.learners.clear();
     return this.secondCluster() ?? this.absentVoter();
   }
 
@@ -94,6 +105,7 @@ export class Recovery {
     for (const [name, site] of truth.members) {
       const { page } = site.volume;
       if (page?.charter === undefined || page.charter.id === truth.first) continue;
+      if (truth.former.has(page.charter.id)) return `${name} still belongs to a cluster that was given up`;
       if (page.ban === undefined) return `${name} still belongs to a second cluster`;
       if (truth.isBeyondRepair) continue;
       // The second cluster may go on among removed founders, because the first one does not list them.

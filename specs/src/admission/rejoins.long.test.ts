@@ -20,7 +20,7 @@ for (const [engine, name] of ["raft", "paxos", "zab"].entries()) {
     const wipes = Array.from({ length: REJOINS }, (_, i) => `${(i + 2) * REJOIN_MS}.ask.m${(i % 3) + 1}.${i + 1}.wipe`);
     const endMs = (REJOINS + 2) * REJOIN_MS;
     const actions = ["2000.ask.m1.0.add-group.0", ...wipes, `${endMs}.calm.down.m1.m2.m3`].join("~");
-    const run = `admission@1,founding=1,engine=${engine},seed=1,scenario=manual,until=${2 * endMs},do=${actions}`;
+    const run = `admission@2,founding=1,engine=${engine},seed=1,scenario=manual,until=${2 * endMs},do=${actions}`;
     let clock = { now: 0 };
     const largest = { early: 0, late: 0 };
     const disks = new Set<string>();

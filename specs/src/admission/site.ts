@@ -6,7 +6,7 @@
  */
 
 import type { Index, VirtualLogVocabulary } from "@quorate/consensus";
-import type { Contact, FoundingRule, Page } from "@quorate/consensus/admission";
+import type { Contact, FoundingRule, Origin, Page } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
 export interface NodeSettings {
@@ -40,6 +40,8 @@ export class Volume {
   /** Whether it takes the place of data that was set aside, so that it may only join. */
   isJoiner = false;
   isCopy = false;
+  /** If `restore` or `recover` has written it, the cluster that it is to found. Its logs are empty all the same. */
+  restored: { readonly origin: Origin; readonly founders: readonly NodeId[] } | undefined;
   /** Whether the members have found another disk at its address, so that they may go on without this one. */
   isDisplaced = false;
   /** The run that uses the volume, and how many of that run's records have reached it. */
@@ -60,8 +62,9 @@ export class Volume {
 
   /** Takes a snapshot of the volume, as a cloud provider does while the node runs. */
   copy(): Volume {
-    const { page, log, committed, isJoiner } = this;
-    return Object.assign(new Volume(), { page, log: [...log], committed: new Map(committed), isJoiner, isCopy: true });
+    const { page, log, committed, isJoiner, restored } = this;
+    const content = { page, log: [...log], committed: new Map(committed), isJoiner, restored };
+    return Object.assign(new Volume(), content, { isCopy: true });
   }
 
   /** Whether the volume still has all that its member has ever stored on it, and is meant to keep it. */

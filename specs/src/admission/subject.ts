@@ -21,7 +21,9 @@ const parameters: Parameters = {
   engine: choice("0: Raft; 1: Multi-Paxos; 2: Zab", [0, 1, 2]),
   answers: choice("1: the transport can answer a node that is not at its member's address", [0, 1, 1]),
   losses: choice("1: disks are wiped; 2: they are also damaged and rolled back", [0, 1, 1, 2, 2]),
-  changes: choice("1: members are added and removed", [0, 1, 1]),
+  changes: choice("1: members are added and removed; 2: they also lose and regain their votes", [0, 1, 1, 2]),
+  disasters: choice("1: the cluster is restored and recovered; 2: all volumes are rolled back; 3: both", [0, 0, 1, 2, 3]),
+  unasked: choice("1: a cluster whose volumes were all rolled back resumes without an operator", [0, 1]),
   twins: choice(
     "other machines run 1: copies; 2: a cluster with the same names; 3: one with another seed",
     [0, 1, 1, 2, 3],
@@ -65,7 +67,7 @@ const format: Format<MachineVocabulary, Machine> = {
 
 export const admission: Subject<MachineVocabulary, Machine> = {
   name: "admission",
-  version: 1,
+  version: 2,
   summary: "who may found, vote and rejoin: wiped, copied and rolled-back disks, strangers, changing members",
   parameters,
   invariants: () => INVARIANTS,
@@ -84,6 +86,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<MachineVocab
     Admission: admissionBugs.find((each) => each.bug.name === bug)?.Admission ?? Admission,
     engine: (["raft", "paxos", "zab"] as const)[settings["engine"]!]!,
     canAnswer: settings["answers"] === 1,
+    resumesUnasked: settings["unasked"] === 1,
     wallMs: () => view!.now,
     countStart(site) {
       runs.set(`r${++starts}`, { site, volume: site.volume });
@@ -91,7 +94,8 @@ function open(settings: Settings, bug: string | undefined): Cluster<MachineVocab
     },
   };
   const recklessness = (["careful", "foundsAgain", "losesMajority"] as const)[settings["refounds"]!]!;
-  const options = { deeds: deedsOf(settings), deedMs: settings["deedMs"]!, recklessness, runs };
+  const { engine, resumesUnasked } = world;
+  const options = { engine, resumesUnasked, deeds: deedsOf(settings), deedMs: settings["deedMs"]!, recklessness, runs };
   return {
     nodes: [...sites.keys()],
     // The lab cannot tell which machines are a majority, so the workload decides which of them may be lost.
@@ -105,7 +109,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<MachineVocab
 
 /** The members' machines are m1, m2 and so on, and those for copies or strangers t1, t2 and so on. */
 function sitesOf(settings: Settings): readonly Site[] {
-  const { nodes = 0, changes, twins = 0 } = settings;
+  const { nodes = 0, changes = 0, twins = 0 } = settings;
   const founding = (["init", "all", "majority"] satisfies FoundingRule[])[settings["founding"]!]!;
   const founders = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
   const cluster = (prefix: string, seed: string, machines: number, isFounded: boolean): readonly Site[] => {
@@ -118,16 +122,19 @@ function sitesOf(settings: Settings): readonly Site[] {
     });
   };
   return [
-    ...cluster("m", "ours", changes === 1 ? MACHINES : nodes, true),
+    ...cluster("m", "ours", changes >= 1 ? MACHINES : nodes, true),
     ...cluster("t", twins === 3 ? "theirs" : "ours", [0, COPIES, nodes, nodes][twins]!, twins >= 2),
   ];
 }
 
-function deedsOf({ losses = 0, changes, twins = 0, refounds = 0 }: Settings): readonly Deed[] {
+function deedsOf({ losses = 0, changes = 0, twins = 0, refounds = 0, disasters = 0 }: Settings): readonly Deed[] {
   const deeds: Deed[] = ["init", "restart", "switch off", "add group", "mix up"];
   if (losses >= 1) deeds.push("wipe", "wipe", "wipe");
   if (losses >= 2) deeds.push("damage", "snapshot", "snapshot", "roll back", "roll back", "roll back");
-  if (changes === 1) deeds.push("add", "add", "add", "remove", "remove", "remove");
+  if (changes >= 1) deeds.push("add", "add", "add", "remove", "remove", "remove");
+  if (changes === 2) deeds.push("change role", "change role", "change role");
+  if (disasters % 2 === 1) deeds.push("restore", "recover");
+  if (disasters >= 2) deeds.push("roll back all", "roll back all");
   if (twins === 1) deeds.push("copy one", "copy all");
   if (twins >= 1) deeds.push("mislead one", "mislead one", "mislead one", "mislead all");
   if (refounds >= 1) deeds.push("wipe founders");

@@ -4,7 +4,7 @@
  * workload asks it what the nodes should have concluded.
  */
 
-import { type Configuration, type Index, initialConfiguration, isQuorum, type VirtualLog } from "@quorate/consensus";
+import { type Configuration, type Entry, type Index, initialConfiguration, isQuorum, type VirtualLog } from "@quorate/consensus";
 import { type Charter, isVacancy, listedId, nameOf, type Page } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
@@ -19,8 +19,16 @@ export class Truth {
   /** The sites of the cluster under test. `twins` has those for copies and strangers. */
   readonly sites: readonly Site[];
   readonly twins: readonly Site[];
-  /** The id of the first cluster that has had a leader, or "". */
+  /** The id of the first cluster that has had a leader since the operator last gave one up, or "". */
   first = "";
+  /** The ids of the clusters that the operator has given up, by a restore, a recovery or a roll-back of all volumes. */
+  readonly former: Set<string> = new Set();
+  /** What each group of the first cluster has committed. The entry with the index 1 comes first. */
+  readonly entries: Map<number, Entry[]> = new Map();
+  /** For each group, the first configuration of the first volume that has committed something in it. */
+  readonly beginnings: Map<number, Configuration> = new Map();
+  /** The members that the operator wants to be learners. */
+  readonly learners: Set<NodeId> = new Set();
   /** The members that the operator wants the cluster to have, by name. */
   readonly members: Map<NodeId, Site> = new Map();
   /** The latest committed configuration of each of the first cluster's groups. */
@@ -36,6 +44,19 @@ export class Truth {
     this.sites = all.filter(({ isTwin }) => !isTwin);
     this.twins = all.filter(({ isTwin }) => isTwin);
     for (const site of this.sites) if (site.settings !== undefined) this.members.set(site.settings.name, site);
+  }
+
+  /** Forgets the first cluster, so that the next one to have a leader takes its place. */
+  giveUp(): void {
+    this.former.add(this.first);
+    this.first = "";
+    this.inForce = [];
+    for (const each of [this.committed, this.entries, this.beginnings, this.learners]) each.clear();
+  }
+
+  /** Whether a cluster has been given up, and its successor has not had a leader yet. */
+  get isBetweenClusters(): boolean {
+    return this.first === "" && this.former.size > 0;
   }
 
   /** Takes note of the configuration of a running log of the first cluster. */
@@ -64,17 +85,19 @@ export class Truth {
 
   /** Whether every group has committed the members that the operator wants. */
   get isSettled(): boolean {
-    return [...this.committed.values()].every(({ configuration: { voters, learners, outgoing } }) => {
-      const names = [...voters, ...learners].map(nameOf);
-      return (
-        outgoing.length === 0 && names.length === this.members.size && names.every((name) => this.members.has(name))
-      );
+    return [...this.committed.values()].every(({ configuration: { voters, learners, promotable, outgoing } }) => {
+      const ids = [...voters, ...learners];
+      const isWanted = (id: NodeId): boolean => {
+        const isLearner = learners.includes(id) && !promotable.includes(id);
+        return this.members.has(nameOf(id)) && isLearner === this.learners.has(nameOf(id));
+      };
+      return outgoing.length === 0 && ids.length === this.members.size && ids.every(isWanted);
     });
   }
 
   /** The charters that may still matter: that of the first cluster, or all of them while none has had a leader. */
   get charters(): readonly Charter[] {
-    const all = this.sites.flatMap(({ volume }) => volume.page?.charter ?? []);
+    const all = this.sites.flatMap(({ volume }) => volume.page?.charter ?? []).filter(({ id }) => !this.former.has(id));
     return this.first === "" ? all : all.filter(({ id }) => id === this.first).slice(0, 1);
   }
 
@@ -89,11 +112,14 @@ export class Truth {
       return idOf(site.volume, charter) === id && this.isEntered(id);
     };
     const known = this.needed;
-    const wanted = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((id) => this.members.has(nameOf(id)));
+    const wanted = (ids: readonly NodeId[]): readonly NodeId[] => {
+      return ids.filter((id) => this.members.has(nameOf(id)) && !this.learners.has(nameOf(id)));
+    };
     return (known.length > 0 ? known : [initialConfiguration({ voters: charter.founders })]).every((configuration) => {
-      const { voters, promotable } = configuration;
+      const { voters, learners, promotable } = configuration;
       // A learner that has a disk may be promoted at any moment, even if it has just lost that disk.
-      const entered = promotable.filter((id) => id !== nameOf(id) && !isVacancy(id));
+      const rising = learners.filter((id) => promotable.includes(id) || !this.learners.has(nameOf(id)));
+      const entered = rising.filter((id) => (id !== nameOf(id) || !promotable.includes(id)) && !isVacancy(id));
       const coming = [voters, wanted(voters)].flatMap((ids) => [ids].concat(entered.map((id) => ids.concat(id))));
       return (
         isQuorum(configuration, isIntact) && coming.every((ids) => isQuorum({ voters: ids, outgoing: [] }, isIntact))
@@ -125,7 +151,7 @@ export class Truth {
   }
 
   /** Whether a member has stored the proof that a copy is outdated: a later state of its disk, or a later disk. */
-  isRefutedBy(copy: Volume, member: Site): boolean {
+  isRefutedBy(copy: Volume, member: Pick<Site, "volume">): boolean {
     const [copied, page] = [copy.page, member.volume.page];
     if (copied === undefined || page?.charter?.id !== this.first) return false;
     const { directory, starts } = copied.disk;

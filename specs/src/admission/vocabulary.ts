@@ -1,6 +1,6 @@
 /** What a simulated machine exchanges with the lab. */
 
-import type { Configuration, Entry, Index, LogRequest, LogResponse, VirtualLogVocabulary } from "@quorate/consensus";
+import type { Configuration, Entry, Index, LogRequest, LogResponse, SnapshotMeta, VirtualLogVocabulary } from "@quorate/consensus";
 import type { AdmissionMessage, Standing } from "@quorate/consensus/admission";
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
@@ -16,14 +16,15 @@ export type Frame = { readonly from: NodeId; readonly run: string } & (
       readonly toRun: string;
       readonly fromDisk: NodeId;
       readonly toDisk: NodeId;
-      readonly message: VirtualLogVocabulary["Message"];
+      /** The groups have no state but their logs, so a snapshot consists of its description. */
+      readonly message: VirtualLogVocabulary["Message"] | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
     }
 );
 
 export type MachineRequest =
   /** Kills the node, and starts it as its site says now. */
   | { readonly type: "restart" }
-  | { readonly type: "init" }
+  | { readonly type: "init" | "resume" }
   | { readonly type: "log"; readonly group: number; readonly request: LogRequest };
 
 export type MachineOutput =

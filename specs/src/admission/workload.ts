@@ -3,7 +3,7 @@
  * `protocols/consensus/src/admission/PROTOCOL.md` against the {@link Truth}.
  */
 
-import { type Configuration, type Entry, type LogResponse, members } from "@quorate/consensus";
+import { type Configuration, type EngineName, type LogResponse, members } from "@quorate/consensus";
 import { listedId, nameOf, type Standing } from "@quorate/consensus/admission";
 import {
   type BoundedMap,
@@ -37,6 +37,8 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I6", sentence: "no stranger, copy or younger cluster makes an intact member stop" },
   { name: "admission-I7", sentence: "data is set aside only after every group has committed its replacement" },
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
+  { name: "admission-I9", sentence: "a disk with a first state runs only in a cluster that began with that state" },
+  { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
 ];
 
 export const MARKS: readonly Mark[] = [
@@ -51,6 +53,12 @@ export const MARKS: readonly Mark[] = [
   { name: "damage-replaced", text: "a member whose log is damaged sets its data aside" },
   { name: "second-cluster", text: "a second cluster has a leader" },
   { name: "minority-off", text: "the cluster serves again while as many members as possible are switched off" },
+  { name: "learner-off", text: "a new group is added while the learners are switched off" },
+  { name: "restored", text: "a backup is restored on the members" },
+  { name: "rejoined-successor", text: "a wiped founder rejoins a cluster that was restored, recovered or resumed" },
+  { name: "recovered", text: "a node finds that a recovered cluster has replaced its own" },
+  { name: "resumes", text: "a cluster resumes after all volumes were rolled back" },
+  { name: "otherState", text: "a restored disk meets a node with another first state" },
   { name: "outdated", text: "a disk finds that it is outdated" },
   { name: "replaced", text: "a disk finds that every group has replaced it" },
   { name: "removed", text: "a node finds that it has been removed" },
@@ -75,6 +83,8 @@ export interface WorkloadOptions {
   /** The deeds to choose from. Those that are listed several times are chosen more often. */
   readonly deeds: readonly Deed[];
   readonly deedMs: number;
+  readonly engine: EngineName;
+  readonly resumesUnasked: boolean;
   readonly recklessness: Recklessness;
   /** The site and the volume of each run. */
   readonly runs: BoundedMap<string, { readonly site: Site; readonly volume: Volume }>;
@@ -86,12 +96,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   private readonly options: WorkloadOptions;
   private readonly operator: Operator;
   private readonly sites: ReadonlyMap<NodeId, Site>;
-  /** What each group of the first cluster has committed. The entry with the index 1 comes first. */
-  private readonly entries: Map<number, Entry[]> = new Map();
   /** The volume that has acted under each disk id. A key consists of the ids of the cluster and the disk. */
   private readonly holders: Map<string, Volume> = new Map();
-  /** For each group, the first configuration of the first volume that has committed something in it. */
-  private readonly beginnings: Map<number, Configuration> = new Map();
   private readonly begun: WeakMap<Host, Map<number, Configuration>> = new WeakMap();
   private nextDeedAt = 0;
   private nextWriteAt = 0;
@@ -102,7 +108,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     this.run = run;
     this.truth = truth;
     this.options = options;
-    this.operator = new Operator(run, truth, options.recklessness);
+    this.operator = new Operator(run, truth, options.recklessness, options.engine);
     this.sites = new Map([...truth.sites, ...truth.twins].map((site) => [site.address, site]));
   }
 
@@ -162,7 +168,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       this.run,
       this.truth,
       this.operator,
-      (group) => this.entries.get(group)?.length ?? 0,
+      (group) => this.truth.entries.get(group)?.length ?? 0,
     );
     return this.recovery.missing();
   }
@@ -170,7 +176,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   stepped(node: NodeId, { host }: Machine): Broken | undefined {
     const { truth } = this;
     if (host?.standing === undefined || this.sites.get(node)!.isTwin) return undefined;
-    const { clusterId } = host.standing;
+    const clusterId = host.standing.charter?.id ?? "";
+    if (truth.former.has(clusterId)) return undefined;
     for (const group of host.running.keys()) {
       const log = host.logs.get(group)!;
       if (log.role === "leader") truth.first ||= clusterId;
@@ -201,21 +208,25 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       if (!site.isTwin) this.checkVerdict(site, output.standing);
       this.operator.onVerdict(site, output.standing);
     }
-    if (site.isTwin) return;
+    const clusterId = host.standing!.charter?.id ?? "";
+    // A cluster that was given up may do anything, as long as it does no harm to its successor.
+    if (site.isTwin || this.truth.former.has(clusterId)) return;
     if (output.type === "standing") this.checkPeers(host, output.standing);
     else if (output.type === "started") this.checkStart(host, output.group, output.initial);
-    else if (host.standing!.clusterId === (this.truth.first ||= host.standing!.clusterId))
-      this.checkCommit(host, output);
+    else if (clusterId === (this.truth.first ||= clusterId)) this.checkCommit(host, output);
   }
 
-  private checkVerdict(site: Site, { verdict, clusterId, diskId }: Standing): void {
+  private checkVerdict(site: Site, { verdict, charter, diskId }: Standing): void {
     if (verdict === undefined) return;
     const { truth, run } = this;
     const { volume } = site;
     const { name } = site.settings!;
+    const clusterId = charter?.id ?? "";
     run.mark(verdict.type);
+    if (verdict.type === "resumes") return this.checkResumption(name);
+    if (truth.former.has(clusterId)) return;
     const yields = verdict.type === "superseded" || verdict.type === "contested";
-    const isOfSecondCluster = clusterId !== truth.first && volume.page!.isEntered;
+    const isOfSecondCluster = !truth.isBetweenClusters && clusterId !== truth.first && volume.page!.isEntered;
     if (truth.members.get(name) !== site || (isOfSecondCluster && yields)) return;
     // A group may commit a disk that was wiped a moment ago, and whose id happens to be higher than its successor's.
     const listed = [...truth.committed.values()].map(({ configuration }) => listedId(configuration, name) ?? "");
@@ -230,7 +241,16 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     if (group !== undefined) this.fail("admission-I7", `${diskId} is set aside, but group ${group} still lists it`);
   }
 
-  private checkPeers({ settings: { name } }: Host, { peers, clusterId }: Standing): void {
+  private checkResumption(heir: NodeId): void {
+    const { rolledBack, hasAsked } = this.operator.disasters;
+    const [absent] = [...rolledBack].find(([volume, starts]) => volume.page!.disk.starts === starts) ?? [];
+    if (rolledBack.size === 0) this.fail("admission-I10", `${heir} resumes a cluster that has a majority, or has resumed`);
+    else if (absent !== undefined) this.fail("admission-I10", `${heir} resumes without ${absent.page!.name}`);
+    else if (!hasAsked && !this.options.resumesUnasked) this.fail("admission-I10", `${heir} resumes unasked`);
+    rolledBack.clear();
+  }
+
+  private checkPeers({ settings: { name } }: Host, { peers, charter: own }: Standing): void {
     for (const peer of peers) {
       if (peer.objection !== undefined) this.run.mark(peer.objection);
       const other = this.options.runs.get(peer.run);
@@ -238,7 +258,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       const { site, volume } = other;
       const { charter, diskId = "", isEntered } = volume.page ?? {};
       // A disk that has not been entered may just have gone over to another cluster.
-      if (site.isTwin || volume.isCopy || (isEntered && charter?.id !== clusterId)) {
+      if (site.isTwin || volume.isCopy || (isEntered && charter?.id !== own?.id)) {
         const what = volume.isCopy ? "a copy" : "a stranger";
         this.fail("admission-I5", `${name} accepts ${what} on ${site.address} as ${diskId || peer.name}`);
       }
@@ -248,14 +268,18 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   private checkStart(host: Host, group: number, initial: Configuration | undefined): void {
     const { truth, run } = this;
     const { volume, standing } = host;
-    const { clusterId, diskId, isFirstDisk } = standing!;
+    const { diskId, isFirstDisk } = standing!;
+    const { id: clusterId, founders, disks, origin, resumedMs } = standing!.charter!;
     if (volume.isCopy) return;
+    if ((volume.restored?.origin ?? origin).state !== origin.state) {
+      this.fail("admission-I9", `${diskId} has ${volume.restored!.origin.state}, but runs in a cluster of ${origin.state}`);
+    }
     const key = `${clusterId} ${diskId}`;
     if ((this.holders.get(key) ?? volume) !== volume) this.fail("admission-I3", `a second disk acts as ${diskId}`);
     this.holders.set(key, volume);
     if (initial !== undefined) this.begun.set(host, new Map(this.begun.get(host)).set(group, initial));
-    const { founders, disks } = volume.page!.charter!;
-    const isFounder = disks.some(({ directory }) => directory === volume.page!.disk.directory);
+    const isHeir = resumedMs !== undefined && initial?.voters.join() === diskId;
+    const isFounder = isHeir || disks.some(({ directory }) => directory === volume.page!.disk.directory);
     const isCommitted = [...truth.committed.values()].some(({ configuration }) => {
       return [...members(configuration), ...configuration.removed].some(
         (id) => nameOf(id) === nameOf(diskId) && id >= diskId,
@@ -265,6 +289,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       this.fail("admission-I3", `${diskId} starts group ${group}, but no group has entered this disk`);
     }
     if (isFirstDisk === false) run.mark("rejoined");
+    if (truth.former.size > 0 && !isFounder && !volume.isJoiner && !volume.restored) run.mark("rejoined-successor");
     if (disks.length < founders.length) run.mark("founded-by-majority");
     if (initial?.voters.some((id) => id !== nameOf(id)) === true) run.mark("late-group");
     if (founders.every((name) => !truth.members.has(name))) run.mark("no-founder-left");
@@ -273,13 +298,13 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   private checkCommit(host: Host, { group, index, entries }: Extract<MachineOutput, { type: "committed" }>): void {
     const { diskId } = host.standing!;
     const initial = this.begun.get(host)?.get(group);
-    if (initial !== undefined && !this.beginnings.has(group)) this.beginnings.set(group, initial);
-    if (initial !== undefined && fingerprint(initial) !== fingerprint(this.beginnings.get(group))) {
+    if (initial !== undefined && !this.truth.beginnings.has(group)) this.truth.beginnings.set(group, initial);
+    if (initial !== undefined && fingerprint(initial) !== fingerprint(this.truth.beginnings.get(group))) {
       this.fail("admission-I4", `${diskId} begins group ${group} with other members: ${initial.voters.join(" ")}`);
     }
     this.begun.get(host)?.delete(group);
-    const known = this.entries.get(group) ?? [];
-    this.entries.set(group, known);
+    const known = this.truth.entries.get(group) ?? [];
+    this.truth.entries.set(group, known);
     for (const [i, entry] of entries.entries()) {
       const { kind, data } = (known[index + i - 1] ??= entry);
       if (kind === entry.kind && (data === entry.data || fingerprint(data) === fingerprint(entry.data))) continue;

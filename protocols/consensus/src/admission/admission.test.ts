@@ -23,6 +23,10 @@ const ACCUSING: Partial<Report> = {
   sightings: [{ diskId: "n1", state: { directory: "disk-n1", starts: 9, start: "elsewhere", position: 0 } }],
 };
 
+function idIn({ charter }: Standing): string {
+  return charter?.id ?? "";
+}
+
 test("a damaged disk that has not been entered draws no further id, and is set aside", () => {
   const node = new TestNode(pageOf(N1_LATER, { isEntered: false }), { isDamaged: true });
   node.hear(reportOf("n2", { rosters: rostersOf(["n1#000002000000", "n2", "n3"], 5) }));
@@ -86,9 +90,9 @@ test("a member without a leader believes neither a removed member, nor those tha
 test("a disk that has joined a second cluster, but holds nothing of it, goes over to the first", () => {
   const node = new TestNode(undefined);
   node.hear(reportOf("n2", { charter: charterAt(2) }));
-  assert.equal(node.standing.clusterId, "cluster-2");
+  assert.equal(idIn(node.standing), "cluster-2");
   node.hear(reportOf("n3"));
-  assert.deepEqual([node.standing.clusterId, node.standing.verdict], ["cluster-1", undefined]);
+  assert.deepEqual([idIn(node.standing), node.standing.verdict], ["cluster-1", undefined]);
   assert.deepEqual([node.peer("n2")!.run, node.standing.met], ["", ["n3"]]);
 });
 
@@ -183,15 +187,15 @@ test("no older cluster stops this one through a removed member, or a mere answer
 test("a sole founder under etcd's rule waits a moment, and for a node that has knocked, and then joins its cluster", () => {
   const settings = { founding: "majority", founders: ["n1"], contacts: contactsOf(["n1"]) } as const;
   const alone = new TestNode(undefined, settings);
-  assert.equal(alone.standing.clusterId, "");
+  assert.equal(idIn(alone.standing), "");
   alone.fire("grace");
-  assert.notEqual(alone.standing.clusterId, "");
+  assert.notEqual(idIn(alone.standing), "");
 
   const wiped = new TestNode(undefined, settings);
   wiped.receive("n2", reportOf("n2"));
   wiped.fire("grace");
   wiped.hear(reportOf("n2"));
-  assert.equal(wiped.standing.clusterId, "cluster-1");
+  assert.equal(idIn(wiped.standing), "cluster-1");
 });
 
 test("members that may use tunnels, and reach each other, need no address in common", () => {
@@ -203,7 +207,7 @@ test("members that may use tunnels, and reach each other, need no address in com
   ] as const) {
     const node = new TestNode(undefined, { mayTunnel });
     node.hear(reportOf("n2", { contacts, answers }));
-    assert.equal(node.standing.clusterId, clusterId);
+    assert.equal(idIn(node.standing), clusterId);
   }
 });
 
@@ -226,8 +230,8 @@ test("a member accepts a run no longer when it goes over to another cluster", ()
   assert.equal(node.peer("n2")!.run, "");
 });
 
-test("a member that has begun a group just as it was removed learns that the others have begun it without it", () => {
-  const node = new TestNode(pageOf("n1", { rosters: [...rostersOf(FOUNDERS, 0), firstRoster(2, FOUNDING)] }));
+test("a member that has proposed a group just as it was removed learns that the others have begun it without it", () => {
+  const node = new TestNode(pageOf("n1", { rosters: [...rostersOf(FOUNDERS, 0), firstRoster(2, FOUNDING, false)] }));
   node.setLeader("none", [1, 2]);
   const [removal] = rostersOf(["n2", "n3"], 5, ["n1"]);
   node.hear(reportOf("n2", { rosters: [removal!, firstRoster(2, removal!.configuration)] }));
@@ -235,21 +239,25 @@ test("a member that has begun a group just as it was removed learns that the oth
   assert.deepEqual(node.standing.verdict, { type: "removed" });
 });
 
-test("a new group waits for the learners too, who may have heard of it from a former voter", () => {
-  const rosters = [{ ...firstRoster(1, FOUNDING), configuration: { ...FOUNDING, learners: [N4] }, index: 5 }];
+test("a new group begins when every voter has the same proposal, and a learner is neither awaited nor believed", () => {
+  const configuration = { ...FOUNDING, learners: [N4, N5] };
+  const rosters = [{ ...firstRoster(1, FOUNDING), configuration, index: 5 }];
   const node = new TestNode(pageOf("n1", { rosters }));
   node.setLeader("other", [1, 2]);
-  for (const id of ["n2", "n3", N4]) {
-    assert.deepEqual(node.standing.wait, { type: "groups", groups: [2] });
-    node.hear(reportOf(id, { rosters }));
+  node.hear(reportOf(N4, { rosters: [...rosters, firstRoster(2, FOUNDING, false)] }));
+  for (const round of [rosters, [...rosters, firstRoster(2, configuration, false)]]) {
+    for (const id of ["n2", "n3"]) {
+      assert.deepEqual(node.standing.wait, { type: "groups", groups: [2] });
+      node.hear(reportOf(id, { rosters: round }));
+    }
   }
-  assert.equal(node.standing.wait, undefined);
+  assert.deepEqual(node.standing.groups[1], { group: 2, initial: configuration, isResumed: false });
 });
 
 test("a disk that belongs to no cluster accepts nobody", () => {
   const node = new TestNode(undefined);
   node.hear(reportOf("n2", { rosters: rostersOf(["n2", "n3"], 5) }));
-  assert.deepEqual([node.standing.clusterId, node.peer("n2")!.run, node.page.sightings], ["", "", []]);
+  assert.deepEqual([idIn(node.standing), node.peer("n2")!.run, node.page.sightings], ["", "", []]);
 });
 
 test("a copy that runs elsewhere cannot change the address of a member that answers", () => {
@@ -276,15 +284,6 @@ test("a member stops for a recovered cluster only if that answers at a member's 
   assert.equal(node.standing.verdict, undefined);
   node.receive("n2", { ...answer, echo: node.challengeTo("n2") });
   assert.deepEqual(node.standing.verdict, { type: "recovered", peer: "n2" });
-});
-
-test("only an empty disk is invited by a cluster with another seed that lists it, and no restored one", () => {
-  const nodes = [new TestNode(undefined), new TestNode(pageOf("n1")), new TestNode(undefined, { storedGroups: [1] })];
-  for (const node of nodes) node.receive("n2", reportOf("n2", { seed: "another" }));
-  assert.deepEqual(
-    nodes.map(({ standing }) => standing.invitation),
-    [contactsOf(FOUNDERS), [], []],
-  );
 });
 
 test("an empty disk that may not rejoin stops, and so does a grown cluster's member that would found it again", () => {
@@ -351,7 +350,7 @@ function withoutGroups(config: Partial<AdmissionConfig>) {
 test("with the rule none, nodes found nothing, and accept each other even after a wipe", () => {
   const { standings, start, wipe, openAt } = withoutGroups({ founding: "none", founders: [] });
   start(["n1", "n2"]);
-  assert.deepEqual([openAt("n1"), standings.get("n1")!.clusterId, standings.get("n1")!.wait], [["n2"], "", undefined]);
+  assert.deepEqual([openAt("n1"), idIn(standings.get("n1")!), standings.get("n1")!.wait], [["n2"], "", undefined]);
   wipe("n2");
   start(["n2"]);
   assert.deepEqual([openAt("n1"), openAt("n2"), standings.get("n2")!.verdict], [["n2"], ["n1"], undefined]);
@@ -361,9 +360,9 @@ test("with the rule majority, half of the founders found nothing", () => {
   const founders = [...FOUNDERS, "n4"];
   const { standings, start } = withoutGroups({ founding: "majority", founders });
   start(["n1", "n2"], founders);
-  assert.equal(standings.get("n1")!.clusterId, "");
+  assert.equal(idIn(standings.get("n1")!), "");
   start(["n3"], founders);
-  assert.notEqual(standings.get("n1")!.clusterId, "");
+  assert.notEqual(idIn(standings.get("n1")!), "");
 });
 
 test("a cluster without groups takes its members from the settings, and each has one disk for good", () => {

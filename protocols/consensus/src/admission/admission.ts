@@ -15,11 +15,12 @@ import { demand, type NodeId, type Process, type RequestId } from "@quorate/kern
 import { type Configuration, ORDINALS } from "../log/entry.ts";
 import { initialConfiguration } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
-import { includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
+import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
 import { restarted } from "./disk-state.ts";
-import { charterOf, hasDisk, isOlder, mergedView } from "./founding.ts";
+import { charterOf, hasDisk, isIntended, isOlder, mergedView, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
 import { type News, Peers } from "./peers.ts";
+import { type Attendee, endOf, resumed, type Roll, rollOf } from "./resumption.ts";
 import {
   addressIn,
   configurationsOf,
@@ -46,6 +47,7 @@ import type {
   GroupView,
   Knowledge,
   Objection,
+  Origin,
   Page,
   Report,
   Sighting,
@@ -80,11 +82,15 @@ export class Admission implements Process<AdmissionVocabulary> {
   private contacts: readonly Contact[];
   private isToldToFound = false;
   private grace: "unused" | "running" | "over" = "unused";
-  private invitation: readonly Contact[] = [];
+  /** The voters' runs and logs, while the cluster could resume from them. */
+  private roll: Roll | undefined;
+  /** The id of the last roll from which an operator or another voter has wanted to resume. */
+  private wanted = "";
   /** A verdict that is not stored, because the node's next start may find things changed. */
   private finding: Verdict | undefined;
   /** When this node last counted itself as a member. */
   private memberAt = -Infinity;
+  private startedAt = 0;
   private ticks = 0;
   /** The last tick at which one of the node's groups had a leader. */
   private ledAtTick = 0;
@@ -121,6 +127,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     };
     // A damaged log has no position. Its start is left out, so that the disk is as good as before if it is repaired.
     if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position));
+    this.startedAt = ctx.now;
     ctx.setTimer("tick", TICK_MS);
     ctx.setTimer("retry", RETRY_MS);
   }
@@ -142,6 +149,9 @@ export class Admission implements Process<AdmissionVocabulary> {
         break;
       case "init":
         this.isToldToFound = true;
+        break;
+      case "resume":
+        this.wanted = this.roll?.id ?? "";
         break;
       case "connected":
         this.peers.get(request.peer)?.repeat();
@@ -186,25 +196,22 @@ export class Admission implements Process<AdmissionVocabulary> {
       report.view.every(({ round }) => round < ORDINALS),
       "admission-A1: a founder's round leaves room for a later one",
     );
-    const { seed, replaces, storedGroups } = this.config;
     const isAnswer = report.answers !== "";
-    if (report.to !== ctx.self || report.seed !== seed) {
-      // A host sets its directory aside to follow an invitation, so a restored disk must not get one.
-      const isEmpty = this.page.charter === undefined && storedGroups.length === 0;
-      if (report.hasServed && isEmpty && listsMember(report, ctx.self, this.config.address))
-        this.invitation = report.contacts;
-      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces };
-      if (!isAnswer) ctx.sendEagerly(from, { type: "stranger", ...answer });
-      return;
+    const isStranger = report.to !== ctx.self || report.seed !== this.config.seed;
+    if (isStranger && !isAnswer) {
+      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: this.origin.replaces };
+      ctx.sendEagerly(from, { type: "stranger", ...answer });
     }
+    if (report.seed !== this.config.seed || givenName(report.to) !== givenName(ctx.self)) return;
     const peer = this.peers.get(from) ?? this.peers.addGuest(ctx, from);
     if (peer === undefined || report.name !== from) return;
     peer.knockedAt = ctx.now;
+    const address = report.contacts.find(({ name }) => name === from)?.address;
+    // The sender wants `n1+2`, and this is `n1`, or the reverse. One of the two has missed a removal, so get in touch.
+    if (isStranger) return void (peer.address ??= address);
     const isBelieved = peer.hear(ctx, report);
     // A copy that runs elsewhere must not draw the challenges to itself while the member answers them.
-    if (isBelieved || peer.report === undefined) {
-      peer.address = report.contacts.find(({ name }) => name === from)?.address ?? peer.address;
-    }
+    if (isBelieved || peer.report === undefined) peer.address = address ?? peer.address;
     if (isAnswer) return;
     peer.echo = report.challenge;
     if (isBelieved) return;
@@ -226,12 +233,14 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (this.page.charter === undefined) this.join();
     if (this.page.charter === undefined) this.found(ctx);
     if (this.page.charter !== undefined) this.yieldToOlder(this.page.charter);
+    if (this.page.charter !== undefined) this.yieldToSuccessor(ctx, this.page.charter);
     const { charter } = this.page;
     if (charter !== undefined) {
       this.noticeLostData();
       this.learnRosters();
       this.enter(ctx, charter);
-      this.beginGroups(charter);
+      this.beginGroups();
+      this.resume(ctx);
     }
     this.updatePeers(ctx);
     this.store(ctx);
@@ -243,22 +252,22 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   // An empty disk.
 
-  /** Joins the oldest cluster that lists this node, if there is one (admission-A2). */
+  /** Joins a cluster that lists this node, if there is one (admission-A2). */
   private join(): void {
     const { name, view } = this.page;
+    const replaced = this.reports.flatMap(({ origin }) => origin.replaces);
+    const hasRemoved = (offer: Report): boolean => hasLeft(configurationsOf(offer, this.groups), name);
     const offers = this.reports.filter((report) => {
+      const { charter, abstains, contacts } = report;
+      if (charter === undefined || abstains || replaced.includes(charter.id) || this.objectionTo(report)) return false;
       // A cluster that has never served may be the result of a view that the other founders have left behind.
-      const isReal = report.hasServed || hasDisk(view, report.name, report.disk.directory);
-      return report.charter !== undefined && !report.abstains && isReal && this.hasSameAddresses(report);
+      if (!report.hasServed && !hasDisk(view, report.name, report.disk.directory)) return false;
+      return hasRemoved(report) || idsIn(this.configurationsOf(report, contacts), name).length > 0;
     });
-    if (offers.some((offer) => hasLeft(configurationsOf(offer, this.groups), name))) {
+    const [best] = offers.toSorted((a, b) => (outranks(a.charter!, b.charter!) ? -1 : 1));
+    if (offers.some((offer) => offer.charter!.id === best!.charter!.id && hasRemoved(offer))) {
       this.finding = { type: "removed" };
-      return;
-    }
-    const [offer] = offers
-      .filter((each) => idsIn(this.configurationsOf(each, each.contacts), name).length > 0)
-      .toSorted((a, b) => (isOlder(a.charter!, b.charter!) ? -1 : 1));
-    if (offer !== undefined) this.takeOver(offer);
+    } else if (best !== undefined) this.takeOver(best);
   }
 
   /** Makes this disk one of the cluster that a report describes. */
@@ -272,7 +281,7 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   /** Merges the founders' views, and founds the cluster once they agree (admission-A1). */
   private found(ctx: Ctx): void {
-    const { founders, founding, storedGroups, wallMs } = this.config;
+    const { founders, founding, origin, storedGroups, wallMs } = this.config;
     const { name, disk } = this.page;
     if (!founders.includes(name)) return;
     const others = this.reports.filter((report) => report.charter === undefined && !this.objectionTo(report));
@@ -285,11 +294,17 @@ export class Admission implements Process<AdmissionVocabulary> {
     view = view.filter((founder) => founders.includes(founder.name));
     this.change({ view });
     if (founding === "init" && !this.isToldToFound) return;
-    if (this.reports.some((report) => report.hasServed && this.hasSameAddresses(report))) return;
+    if (this.reports.some((report) => this.forbidsFounding(report))) return;
     if (!this.haveFoundersAgreed(others) || !this.areEnoughFounders(ctx, view.length)) return;
-    const charter = charterOf(founders, view);
+    const charter = charterOf(founders, view, origin);
     const groups = [...this.groups, ...storedGroups].map((id) => firstRoster(id, foundingConfiguration(charter)));
     this.change({ charter, rosters: mergedRosters([], groups), diskId: name, isEntered: true, view: [] });
+  }
+
+  /** Whether a node has a cluster that this disk could join, or data that an empty cluster would pass over. */
+  protected forbidsFounding(report: Report): boolean {
+    const objection = this.objectionTo(report);
+    return objection === undefined ? report.hasServed : objection === "otherState" && this.config.origin.state === "";
   }
 
   /** Whether each other disk in this one's view has reported the same view. */
@@ -327,7 +342,9 @@ export class Admission implements Process<AdmissionVocabulary> {
       // Only a disk that holds the other cluster's data can speak for it.
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
-      return !includesMember(removed, report.name) && (!this.page.hasServed || isOlder(charter, own));
+      if (includesMember(removed, report.name)) return false;
+      if (!this.page.isEntered && !this.fitsFirstState(charter)) return false;
+      return this.isSecond(own, charter) || (!this.page.isEntered && outranks(charter, own));
     });
     if (rival === undefined || this.page.ban !== undefined) return;
     // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
@@ -341,6 +358,20 @@ export class Admission implements Process<AdmissionVocabulary> {
     const disks = this.configurations.flatMap(members).filter((id) => hasHadDisk(own, id));
     if (this.page.hasServed && includesMember(disks, rival.name)) this.finding = { type: "contested", ...witness };
     else this.change({ ban: { type: "superseded", ...witness } });
+  }
+
+  protected isSecond(own: Charter, other: Charter): boolean {
+    return !isIntended(own, other) && (!this.page.hasServed || isOlder(other, own));
+  }
+
+  /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
+  protected yieldToSuccessor(ctx: Ctx, { id }: Charter): void {
+    for (const report of this.reports) {
+      if (!report.origin.replaces.includes(id) || !this.peers.get(report.name)!.isMember(ctx.now)) continue;
+      // A cluster that lists this member may be one that has just resumed. Keep the data until that has worked.
+      if (!listsMember(report, ctx.self, undefined)) this.finding = { type: "recovered", peer: report.name };
+      else if (report.hasServed && this.page.isEntered) this.finding = { type: "replaced" };
+    }
   }
 
   /** Abstains for good if a member has seen a later state of this disk (admission-A5). */
@@ -359,16 +390,18 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Merges the configurations that this node's groups and its peers know to be committed. */
   private learnRosters(): void {
     const own = this.page.rosters.map((roster) => {
-      return { ...roster, ...this.hosted!.find(({ group }) => group === roster.group)?.committed };
+      const { committed } = this.hosted!.find(({ group }) => group === roster.group) ?? {};
+      // A log that has never heard of this disk is behind the roster, or has yet to be resumed.
+      const listed = committed ? [...members(committed.configuration), ...committed.configuration.removed] : [];
+      return listed.includes(this.page.diskId) ? { ...roster, ...committed } : roster;
     });
     this.change({ rosters: mergedRosters(this.page.rosters, own) });
     for (const report of this.fellows) {
       if (!this.abstains && isOutdated(this.page, report)) continue;
-      const { rosters } = this.page;
-      const known = report.rosters.filter(({ group }) => rosters.some((roster) => roster.group === group));
-      this.change({ rosters: mergedRosters(rosters, known) });
-      // Only a present member can vouch for a new group, because the others may have agreed without a former one.
-      if (this.isListed(report.diskId)) this.change({ rosters: mergedRosters(this.page.rosters, report.rosters) });
+      const certain = report.rosters.filter(({ isCertain }) => isCertain);
+      this.change({ rosters: mergedRosters(this.page.rosters, certain) });
+      // Only a present voter can vouch for a proposal, because the others may have made another without a former one.
+      if (this.voters.includes(report.diskId)) this.change({ rosters: mergedRosters(this.page.rosters, report.rosters) });
     }
   }
 
@@ -391,27 +424,54 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /**
-   * Begins the groups that are new to the cluster, with its present members (admission-A7). This is the same kind of
-   * agreement as the founding, with the rosters as the view: they only grow, and all members must report the same ones.
+   * Begins the groups that are new to the cluster, with its present members (admission-A7). That takes two rounds, in each of
+   * which all voters must report the same rosters. The first shows that nobody has made another proposal, and the second that
+   * everybody has this one. So the group begins only when it no longer matters who loses the vote, and learners need not be asked.
    */
-  private beginGroups(charter: Charter): void {
-    const { rosters, diskId } = this.page;
-    const added = this.groups.filter((id) => !rosters.some(({ group }) => group === id));
-    if (added.length === 0 || this.abstains) return;
-    const initial = this.membersOfNewGroup();
-    // Learners are asked too, because they could pass on a group that a former voter has begun.
-    const asked = members(initial).filter((id) => id !== diskId && hasHadDisk(charter, id));
-    if (!initial.voters.includes(diskId) || !asked.every((id) => this.hasSameRosters(id))) return;
-    const begun = added.map((group) => firstRoster(group, initial));
-    this.change({ rosters: mergedRosters(rosters, begun) });
+  private beginGroups(): void {
+    if (this.abstains || !this.voters.includes(this.page.diskId)) return;
+    const added = this.groups.filter((id) => !this.page.rosters.some(({ group }) => group === id));
+    if (added.length > 0 && this.haveVotersSameRosters()) {
+      const proposed = added.map((group) => firstRoster(group, this.membersOfNewGroup(), false));
+      this.change({ rosters: mergedRosters(this.page.rosters, proposed) });
+    }
+    if (this.page.rosters.every(({ isCertain }) => isCertain) || !this.haveVotersSameRosters()) return;
+    this.change({ rosters: this.page.rosters.map((roster) => ({ ...roster, isCertain: true })) });
   }
 
-  protected hasSameRosters(diskId: NodeId): boolean {
-    return this.fellows.some((report) => report.diskId === diskId && isSame(report.rosters, this.page.rosters));
+  protected haveVotersSameRosters(): boolean {
+    const { charter, diskId, rosters } = this.page;
+    const agreeing = this.fellows.filter((report) => isSame(report.rosters, rosters)).map((report) => report.diskId);
+    return this.voters.every((id) => id === diskId || !hasHadDisk(charter!, id) || agreeing.includes(id));
   }
 
   protected membersOfNewGroup(): Configuration {
-    return presentMembers(this.page);
+    return presentMembers(configurationsOf(this.page));
+  }
+
+  protected get voters(): readonly NodeId[] {
+    return presentMembers(configurationsOf(this.page)).voters;
+  }
+
+  /** Lets the cluster go on from the latest log if all voters are present, and too many abstain (admission-A11). */
+  private resume(ctx: Ctx): void {
+    const reports = this.reports.filter(({ charter }) => charter?.id === this.page.charter!.id);
+    const roll = (this.roll = this.finding === undefined ? this.rollAmong([this.news, ...reports]) : undefined);
+    if (roll === undefined) return;
+    const willing = reports.filter(({ vote }) => vote === roll.id).map(({ diskId }) => diskId);
+    if (willing.length > 0 || this.config.resumesUnasked) this.wanted = roll.id;
+    if (roll.heir !== this.page.diskId || this.wanted !== roll.id || !this.haveAllVoted(roll, willing)) return;
+    this.change(resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), this.config.wallMs + ctx.now - this.startedAt));
+    for (const peer of this.peers.all) peer.close();
+    [this.roll, this.finding] = [undefined, { type: "resumes" }];
+  }
+
+  protected rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+    return rollOf(this.page, this.groups, nodes);
+  }
+
+  protected haveAllVoted({ voters, heir }: Roll, willing: readonly NodeId[]): boolean {
+    return voters.every((id) => id === heir || willing.includes(id));
   }
 
   // Peers.
@@ -523,8 +583,17 @@ export class Admission implements Process<AdmissionVocabulary> {
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
     if (!this.hasSameAddresses(report)) return "otherAddresses";
-    const areFounders = report.view.length > 0 && this.page.view.length > 0;
-    return areFounders && !isSame(report.founders, this.config.founders) ? "otherFounders" : undefined;
+    if (report.charter !== undefined) return this.fitsFirstState(report.charter) ? undefined : "otherState";
+    if (report.view.length === 0 || this.page.view.length === 0) return undefined;
+    const { origin, founders } = this.config;
+    if (report.origin.state !== origin.state) return "otherState";
+    return isSame(report.founders, founders) && isSame(report.origin, origin) ? undefined : "otherFounders";
+  }
+
+  /** Whether this disk is empty, or holds exactly what a cluster's logs begin with. */
+  protected fitsFirstState(charter: Charter): boolean {
+    const { origin, founders } = this.config;
+    return origin.state === "" || (charter.origin.state === origin.state && isSame(charter.founders, founders));
   }
 
   /**
@@ -553,6 +622,10 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   private get groups(): readonly number[] {
     return this.hosted!.map(({ group }) => group);
+  }
+
+  private get origin(): Origin {
+    return this.page.charter?.origin ?? this.config.origin;
   }
 
   private get hasLeader(): boolean {
@@ -598,10 +671,13 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   private get news(): News {
     const { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings } = this.page;
-    const { abstains, contacts, entrants } = this;
-    const { run, founders, address = "" } = this.config;
+    const { abstains, contacts, entrants, origin, wanted } = this;
+    const { run, founders, address = "", isDamaged } = this.config;
+    const { ban } = this.page;
+    const isStranded = !isDamaged && (ban === undefined ? !this.hasLeader : ban.type === "outdated");
+    const resumption = { end: isStranded ? endOf(this.hosted!) : undefined, vote: wanted === this.roll?.id ? wanted : "" };
     const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings };
-    return Object.assign(knowledge, { run, abstains, founders, address, contacts, entrants });
+    return Object.assign(knowledge, resumption, { run, abstains, founders, origin, address, contacts, entrants });
   }
 
   private standing(ctx: Ctx): Standing {
@@ -609,9 +685,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     const verdict = this.verdict(ctx);
     const mayRun = verdict === undefined && !this.abstains;
     const welcome = charter === undefined ? this.reports.filter((report) => !this.objectionTo(report)) : [];
-    const situation = { groups: this.groups, reports: this.reports, welcome, isToldToFound: this.isToldToFound };
+    const situation = { groups: this.groups, welcome, isToldToFound: this.isToldToFound };
     return {
-      clusterId: charter?.id ?? "",
+      charter,
       diskId,
       isFirstDisk: isFirstDisk(this.page),
       hasServed,
@@ -619,7 +695,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       peers: this.peers.all.map((peer) => peer.standing(ctx.now, peer.report && this.objectionTo(peer.report))),
       met: [...new Set(sightings.map((sighting) => nameOf(sighting.diskId)))].toSorted(),
       replacements: this.replacements(),
-      invitation: charter === undefined ? this.invitation : [],
+      heir: this.roll && nameOf(this.roll.heir),
       wait: mayRun ? waitOf(this.page, this.config, situation) : undefined,
       verdict,
     };

@@ -1,5 +1,5 @@
 /**
- * How empty disks agree to found a cluster (admission-A1, admission-A2).
+ * How empty disks agree to found a cluster (admission-A1), and which of two clusters counts (admission-A2, admission-A8).
  *
  * There is no coordinator that could be lost halfway. Each founder keeps a *view* of the founders' disks, stores it, and
  * sends it to the others, who merge it into theirs. A view only grows. A founder decides when every disk in its view
@@ -9,7 +9,10 @@
 
 import { fingerprint, type NodeId } from "@quorate/kernel";
 
-import type { Charter, Founder } from "./vocabulary.ts";
+import type { Charter, Founder, Origin } from "./vocabulary.ts";
+
+/** The origin of a cluster that begins empty and replaces none. */
+export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], terms: "" });
 
 /** Merges views. Of two disks with the same name, the one with the higher round stays. */
 export function mergedView(...views: readonly (readonly Founder[])[]): readonly Founder[] {
@@ -28,8 +31,30 @@ export function hasDisk(view: readonly Founder[], name: NodeId, directory: strin
 }
 
 /** Returns the charter that a view stands for. Several founders may decide at once, so nothing is drawn here. */
-export function charterOf(founders: readonly NodeId[], disks: readonly Founder[]): Charter {
-  return { id: fingerprint(disks).toString(16).padStart(16, "0"), founders, disks };
+export function charterOf(founders: readonly NodeId[], disks: readonly Founder[], origin: Origin): Charter {
+  return { id: idOf([disks, origin]), founders, disks, origin, resumedMs: undefined };
+}
+
+/** Returns an id that is the same wherever the facts are. */
+export function idOf(facts: unknown): string {
+  return fingerprint(facts).toString(16).padStart(16, "0");
+}
+
+/**
+ * Whether the cluster `a` is no accident beside `b`. An empty cluster may have been founded by mistake, because its founders
+ * did not hear of the one that they had. One that replaces the other, begins with another state, or has resumed
+ * later, is meant to exist.
+ */
+export function isIntended(a: Charter, b: Charter): boolean {
+  if (b.origin.replaces.includes(a.id)) return false;
+  if (a.origin.replaces.includes(b.id)) return true;
+  return a.origin.state === b.origin.state ? (a.resumedMs ?? -1) > (b.resumedMs ?? -1) : a.origin.state !== "";
+}
+
+/** Whether a disk without data should join `a` rather than `b`: the later of two intended clusters, or the earlier of two others. */
+export function outranks(a: Charter, b: Charter): boolean {
+  if (isIntended(a, b)) return !isIntended(b, a) || isOlder(b, a);
+  return !isIntended(b, a) && isOlder(a, b);
 }
 
 /** Whether the cluster `a` was founded before `b`. */

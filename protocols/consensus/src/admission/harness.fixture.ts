@@ -5,6 +5,7 @@ import { type Context, decode, encode, type NodeId, Random } from "@quorate/kern
 import { initialConfiguration } from "../membership/changes.ts";
 import { Admission } from "./admission.ts";
 import { nameOf } from "./disk-ids.ts";
+import { NO_ORIGIN } from "./founding.ts";
 import type {
   AdmissionConfig,
   AdmissionMessage,
@@ -28,7 +29,7 @@ export function contactsOf(names: readonly NodeId[]): readonly Contact[] {
 
 export function charterAt(sinceMs: number): Charter {
   const disks = FOUNDERS.map((name) => ({ name, round: 1, directory: `disk-${name}`, sinceMs }));
-  return { id: `cluster-${sinceMs}`, founders: FOUNDERS, disks };
+  return { id: `cluster-${sinceMs}`, founders: FOUNDERS, disks, origin: NO_ORIGIN, resumedMs: undefined };
 }
 
 /** Returns the rosters of a cluster with one group. */
@@ -38,7 +39,7 @@ export function rostersOf(
   removed: readonly NodeId[] = [],
 ): readonly Roster[] {
   const initial = initialConfiguration({ voters: FOUNDERS });
-  return [{ group: 1, initial, configuration: initialConfiguration({ voters, removed }), index }];
+  return [{ group: 1, initial, configuration: initialConfiguration({ voters, removed }), index, isCertain: true }];
 }
 
 /** Returns the page of a disk in a cluster of the {@link FOUNDERS} that has been at work. */
@@ -78,6 +79,9 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
     ...knowledge,
     ...envelope,
     abstains: false,
+    origin: changes.charter?.origin ?? NO_ORIGIN,
+    end: undefined,
+    vote: "",
     founders: FOUNDERS,
     address: `at-${knowledge.name}`,
     contacts,
@@ -96,7 +100,8 @@ export function configOf(name: NodeId, changes: Partial<AdmissionConfig> = {}): 
     founding: "all",
     foundsAlone: false,
     mayRejoin: true,
-    replaces: [],
+    origin: NO_ORIGIN,
+    resumesUnasked: false,
     storedGroups: [],
     isDamaged: false,
     position: 0,

@@ -11,24 +11,17 @@ import { members } from "../membership/quorum.ts";
 import { generationOf, listedId, nameOf, tagOf } from "./disk-ids.ts";
 import type { Charter, Knowledge, Report, Roster } from "./vocabulary.ts";
 
-/**
- * Merges rosters. For each group, the one with the later configuration stays. That also holds for first configurations,
- * because a member may begin a group just as the others remove it, and begin the group without it.
- */
+/** Merges rosters. For each group, the one with the later configuration stays, and a certain one beats a proposal. */
 export function mergedRosters(own: readonly Roster[], others: readonly Roster[]): readonly Roster[] {
+  const rankOf = (roster: Roster | undefined): number => (roster ? roster.index + Number(roster.isCertain) : -1);
   const latest = new Map(own.map((roster) => [roster.group, roster]));
-  for (const roster of others) {
-    const known = latest.get(roster.group);
-    const isFirst = roster.index === 0 && known?.index === 0;
-    const lead = isFirst ? changesIn(roster.initial) - changesIn(known.initial) : roster.index - (known?.index ?? -1);
-    if (lead > 0) latest.set(roster.group, roster);
-  }
+  for (const roster of others) if (rankOf(roster) > rankOf(latest.get(roster.group))) latest.set(roster.group, roster);
   return [...latest.values()].toSorted((a, b) => a.group - b.group);
 }
 
 /** Returns the roster of a group that begins with these members. */
-export function firstRoster(group: number, initial: Configuration): Roster {
-  return { group, initial, configuration: initial, index: 0 };
+export function firstRoster(group: number, initial: Configuration, isCertain: boolean = true): Roster {
+  return { group, initial, configuration: initial, index: 0, isCertain };
 }
 
 /** Returns the configuration with which the founders' groups begin. */
@@ -41,10 +34,11 @@ export function foundingConfiguration({ founders }: Charter): Configuration {
  * kept up to date, so only the `running` groups count, if there are any.
  */
 export function configurationsOf(
-  { charter, rosters }: Knowledge,
+  { charter, rosters: all }: Pick<Knowledge, "charter" | "rosters">,
   running: readonly number[] = [],
 ): readonly Configuration[] {
   if (charter === undefined) return [];
+  const rosters = all.filter(({ isCertain }) => isCertain);
   if (rosters.length === 0) return [foundingConfiguration(charter)];
   const current = rosters.filter(({ group }) => running.includes(group));
   return (current.length > 0 ? current : rosters).map(({ configuration }) => configuration);
@@ -70,8 +64,8 @@ export function hasHadDisk({ disks }: Charter, id: NodeId): boolean {
  * Returns the members with which a new group would begin now. They are those of the group that has been through the
  * most changes of members, because the others are switched off or about to follow it.
  */
-export function presentMembers(knowledge: Knowledge): Configuration {
-  return configurationsOf(knowledge).reduce((most, next) => (changesIn(next) > changesIn(most) ? next : most));
+export function presentMembers(configurations: readonly Configuration[]): Configuration {
+  return configurations.reduce((most, next) => (changesIn(next) > changesIn(most) ? next : most));
 }
 
 /** Returns a number that grows whenever a member is added or removed, or gets another disk. */

@@ -6,12 +6,14 @@ import { hasHadDisk, hasLeft, idsIn } from "./rosters.ts";
 import type { AdmissionConfig, Page, Report, Standing, Wait } from "./vocabulary.ts";
 
 /** Returns those of the host's groups that have committed this disk as a member. */
-export function groupsToRun({ rosters, diskId, isEntered }: Page, hosted: readonly number[]): Standing["groups"] {
-  return rosters
-    .filter(
-      ({ group, configuration }) => isEntered && hosted.includes(group) && members(configuration).includes(diskId),
-    )
-    .map(({ group, initial }) => ({ group, initial: members(initial).includes(diskId) ? initial : undefined }));
+export function groupsToRun(page: Page, hosted: readonly number[]): Standing["groups"] {
+  const { charter, rosters, diskId, isEntered } = page;
+  return rosters.flatMap(({ group, initial, configuration, index, isCertain }) => {
+    if (!isEntered || !isCertain || !hosted.includes(group) || !members(configuration).includes(diskId)) return [];
+    const isFirst = members(initial).includes(diskId);
+    const isResumed = isFirst && index === 0 && charter!.resumedMs !== undefined;
+    return { group, initial: isFirst ? initial : undefined, isResumed };
+  });
 }
 
 export function isFirstDisk({ name, diskId, charter, isEntered }: Page): boolean | undefined {
@@ -23,7 +25,6 @@ export function isFirstDisk({ name, diskId, charter, isEntered }: Page): boolean
 interface Situation {
   /** The host's groups. */
   readonly groups: readonly number[];
-  readonly reports: readonly Report[];
   /** The reports to which an empty disk has no objection. */
   readonly welcome: readonly Report[];
   readonly isToldToFound: boolean;
@@ -39,7 +40,7 @@ export function waitOf(page: Page, { founding, founders }: AdmissionConfig, situ
     if (lost.length > 0) return { type: "lostGroups", groups: lost };
     return groups.length > 0 ? { type: "groups", groups } : undefined;
   }
-  if (view.length === 0 || situation.reports.some(({ hasServed }) => hasServed)) return { type: "addition" };
+  if (view.length === 0 || situation.welcome.some(({ hasServed }) => hasServed)) return { type: "addition" };
   const present = new Set(situation.welcome.filter((report) => report.view.length > 0).map((report) => report.name));
   const missing = founders.filter((each) => each !== name && !present.has(each));
   const needsInit = missing.length === 0 && founding === "init" && !situation.isToldToFound;

@@ -2,7 +2,7 @@
 
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
-import type { Configuration, Index } from "../log/entry.ts";
+import type { Configuration, Index, Term } from "../log/entry.ts";
 import type { DiskState, Lineage } from "./disk-state.ts";
 
 /** A member and its address. The address is in the host's own format, and is "" if the transport needs none. */
@@ -20,10 +20,20 @@ export interface Contact {
  */
 export type FoundingRule = "init" | "all" | "majority" | "none";
 
+/** What a cluster begins with. Founders agree only if their origins are equal. */
+export interface Origin {
+  /** Identifies the first state, such as a backup. It is "" for a cluster that begins empty. */
+  readonly state: string;
+  /** The ids of the clusters that this one replaces, the latest first. Their members stop when they meet it (admission-A10). */
+  readonly replaces: readonly string[];
+  /** Anything else that must be the same on all members for the cluster's whole life, in the host's own format. */
+  readonly terms: string;
+}
+
 export interface AdmissionConfig {
   /** A random id for this start of the node. The transport marks the node's messages or connections with it. */
   readonly run: string;
-  /** Stands for the settings that all members of a cluster share. Nodes with different seeds are strangers. */
+  /** The operator's name or token for the cluster, which never changes. Nodes with different seeds are strangers. */
   readonly seed: string;
   /** The members in the node's settings, including the node itself. */
   readonly contacts: readonly Contact[];
@@ -38,8 +48,10 @@ export interface AdmissionConfig {
   readonly foundsAlone: boolean;
   /** Whether an empty disk may take the place of a lost one. */
   readonly mayRejoin: boolean;
-  /** If this cluster was recovered from a survivor of others, the ids of those clusters. */
-  readonly replaces: readonly string[];
+  /** What a cluster would begin with if this disk founded one. A disk with a first state joins no cluster with another. */
+  readonly origin: Origin;
+  /** Whether a cluster whose majority was rolled back goes on without waiting for an operator (admission-A11). */
+  readonly resumesUnasked: boolean;
   /** The ids of the groups that have records on the disk. Before the founding, only a restored disk has any. */
   readonly storedGroups: readonly number[];
   /** Whether the disk's log cannot be read. The node then abstains until the cluster has replaced the disk. */
@@ -60,7 +72,7 @@ export interface Founder {
   readonly sinceMs: number;
 }
 
-/** What the founders have agreed on. It never changes. */
+/** What the founders have agreed on. It never changes, but a cluster that resumes gets a new one (admission-A11). */
 export interface Charter {
   /** The cluster's id. It is random, because it is a hash of the founding disks' random ids. */
   readonly id: string;
@@ -68,6 +80,9 @@ export interface Charter {
   readonly founders: readonly NodeId[];
   /** The founders that were present. Only these disks ever go by their members' plain names. */
   readonly disks: readonly Founder[];
+  readonly origin: Origin;
+  /** If this cluster has resumed another from rolled-back disks, the time of day at which it did, in milliseconds. */
+  readonly resumedMs: number | undefined;
 }
 
 /** The disks that are the members of one group. */
@@ -77,6 +92,14 @@ export interface Roster {
   readonly initial: Configuration;
   /** The latest configuration that is known to be committed. `index` is that of its entry, or 0. */
   readonly configuration: Configuration;
+  readonly index: Index;
+  /** False while `initial` is only a proposal for a new group, which some voter may not know yet (admission-A7). */
+  readonly isCertain: boolean;
+}
+
+/** The end of a log. Of two logs, the one whose last entry has the higher term is the later one, or else the longer one. */
+export interface LogEnd {
+  readonly term: Term;
   readonly index: Index;
 }
 
@@ -135,6 +158,12 @@ export interface Report extends Knowledge {
   /** Whether the sender's disk is outdated or damaged, and takes no part. */
   readonly abstains: boolean;
   readonly founders: readonly NodeId[];
+  /** The origin in the sender's charter, or else the one with which it would found a cluster. */
+  readonly origin: Origin;
+  /** The sum of the ends of the sender's logs. It is undefined while they have a leader, or cannot be used. */
+  readonly end: LogEnd | undefined;
+  /** The id of the roll from which the sender is willing to resume the cluster, or "" (admission-A11). */
+  readonly vote: string;
   /** The sender's address according to its own settings, or "" if they do not say. */
   readonly address: string;
   /** The members as the sender reaches them, including itself. */
@@ -162,6 +191,8 @@ export interface GroupView {
   readonly leader: "self" | "other" | "none";
   /** The configuration in force, if it is committed and not joint. */
   readonly committed: Pick<Roster, "configuration" | "index"> | undefined;
+  /** The end of the group's log. The host may leave it out while the group runs and has a leader. */
+  readonly end?: LogEnd | undefined;
 }
 
 /** No request gets a response. */
@@ -172,6 +203,8 @@ export type AdmissionRequest =
   | { readonly type: "position"; readonly position: number }
   /** An operator has told this node to found the cluster. */
   | { readonly type: "init" }
+  /** An operator has told the cluster to resume from the disk of {@link Standing.heir}. Without an heir, it does nothing. */
+  | { readonly type: "resume" }
   /** The transport has just connected to a peer, so earlier messages were probably lost. */
   | { readonly type: "connected"; readonly peer: NodeId }
   /** Stores the peers' latest positions within this step, because the node is about to stop. */
@@ -181,11 +214,13 @@ export type AdmissionRequest =
 export type Objection =
   /** That node has another name. */
   | "otherName"
-  /** It has other shared settings, or was restored from another backup. */
+  /** The operator has given it another name or token for the cluster. */
   | "otherSeed"
+  /** One of the two has a first state, such as a backup, with which the other does not begin. */
+  | "otherState"
   /** It belongs to a cluster that was founded separately. */
   | "otherCluster"
-  /** It is empty too, but would found a cluster with other members. */
+  /** It is empty too, but would found a cluster with other members or on other terms. */
   | "otherFounders"
   /** It lists all members at other addresses, so it probably belongs to another cluster with the same names. */
   | "otherAddresses"
@@ -219,12 +254,14 @@ export type Verdict =
   | { readonly type: "removed" }
   /** The disk is empty, the member has had another one, and it may not rejoin. */
   | { readonly type: "lostDisk" }
-  /** The disk abstains, and every group has committed its replacement. Only now may its data be set aside. */
+  /** The cluster has gone on without this disk, and awaits the member's next one. Only now may the data be set aside. */
   | { readonly type: "replaced" }
   /** `peer` has a disk of the older cluster `cluster`, although this one has had another disk of that member. */
   | { readonly type: "contested"; readonly peer: NodeId; readonly cluster: string }
-  /** `peer` belongs to a cluster that was recovered in order to replace this one. */
+  /** `peer` belongs to a cluster that has replaced this one, and that does not list this member. */
   | { readonly type: "recovered"; readonly peer: NodeId }
+  /** The cluster resumes from this disk, which has got a new id for that. The node must start again. */
+  | { readonly type: "resumes" }
   /** The cluster has several members, but with these settings an empty disk would found it again alone. */
   | { readonly type: "foundsAlone" };
 
@@ -241,24 +278,33 @@ export type Wait =
   /** These groups can never list this disk, because the other groups have replaced or removed most of their voters. */
   | { readonly type: "lostGroups"; readonly groups: readonly number[] };
 
+/** A group that may run on this node. */
+export interface AdmittedGroup {
+  readonly group: number;
+  /** The members with which the group begins, if this disk is one of them. A log with records ignores them. */
+  readonly initial: Configuration | undefined;
+  /** Whether the log must go on with `initial` even if it has records, because the cluster resumes from this disk. */
+  readonly isResumed: boolean;
+}
+
 /** The process's only output, which it repeats whenever something in it changes. The host makes it true. */
 export interface Standing {
-  /** The cluster's id, or "" while this disk belongs to none. */
-  readonly clusterId: string;
+  /** The charter of this disk's cluster, or undefined while it belongs to none. */
+  readonly charter: Charter | undefined;
   readonly diskId: NodeId;
   /** Whether the member has never had another disk. It is undefined until that is known. */
   readonly isFirstDisk: boolean | undefined;
   readonly hasServed: boolean;
-  /** The groups that may run, under `diskId`. A group with an empty log begins with `initial`, if it is defined. */
-  readonly groups: readonly { readonly group: number; readonly initial: Configuration | undefined }[];
+  /** The groups that may run, under `diskId`. */
+  readonly groups: readonly AdmittedGroup[];
   /** The nodes that the transport should reach. */
   readonly peers: readonly PeerStanding[];
   /** The members whose disks this node has seen. */
   readonly met: readonly NodeId[];
   /** In the groups that this node leads, the ids to put in place of their members' present ones. */
   readonly replacements: readonly { readonly group: number; readonly diskId: NodeId }[];
-  /** If this disk is empty and a cluster with another seed lists this node, that cluster's members. */
-  readonly invitation: readonly Contact[];
+  /** If every voter is present but too many were rolled back, the member from whose disk the cluster can resume. */
+  readonly heir: NodeId | undefined;
   readonly wait: Wait | undefined;
   readonly verdict: Verdict | undefined;
 }

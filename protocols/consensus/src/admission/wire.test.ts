@@ -10,7 +10,7 @@ import { MalformedInput } from "@quorate/kernel";
 import type { Configuration } from "../log/entry.ts";
 import { examine, flag, plain, tagged } from "../wire-values.test.ts";
 import { FOUNDERS, pageOf, reportOf, TestNode } from "./harness.fixture.ts";
-import type { AdmissionMessage, Charter, Founder, Page, Report, Roster } from "./vocabulary.ts";
+import type { AdmissionMessage, Charter, Founder, Origin, Page, Report, Roster } from "./vocabulary.ts";
 import { admissionMessageCodec, pageCodec } from "./wire.ts";
 
 // The values come from small sets, so that they often match what the process knows, and get past its first checks.
@@ -29,6 +29,8 @@ const configuration = plain<Configuration>({
   removed: few(id),
   traits: few(plain({ node: id, address: text, priority: number })),
 });
+const origin = plain<Origin>({ state: text, replaces: few(text), terms: text });
+const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
 const state = plain({ directory: text, starts: number, start: text, position: number });
 const knowledge = {
   name,
@@ -36,10 +38,10 @@ const knowledge = {
   disk: state,
   earlier: few(plain({ start: text, position: number })),
   view: founders,
-  charter: fc.option(plain<Charter>({ id: text, founders: few(id), disks: founders }), { nil: undefined }),
+  charter: optional(plain<Charter>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) })),
   diskId: id,
   hasServed: flag,
-  rosters: few(plain<Roster>({ group: number, initial: configuration, configuration, index: number })),
+  rosters: few(plain<Roster>({ group: number, initial: configuration, configuration, index: number, isCertain: flag })),
   sightings: few(plain({ diskId: id, state })),
 };
 const reported = {
@@ -53,6 +55,9 @@ const reported = {
   accepts: text,
   abstains: flag,
   founders: few(name),
+  origin,
+  end: optional(plain({ term: number, index: number })),
+  vote: text,
   contacts: few(plain({ name, address: text })),
   address: text,
   entrants: few(id),
@@ -65,7 +70,7 @@ const message: fc.Arbitrary<AdmissionMessage> = fc.oneof(
 const ban = fc.oneof(tagged("outdated", { peer: name }), tagged("superseded", { peer: name, cluster: text }));
 
 examine("messages of the admission process", admissionMessageCodec, message);
-examine("pages", pageCodec, plain<Page>({ ...knowledge, isEntered: flag, ban: fc.option(ban, { nil: undefined }) }));
+examine("pages", pageCodec, plain<Page>({ ...knowledge, isEntered: flag, ban: optional(ban) }));
 
 /** A correct member's report, in which some fields are replaced. */
 const forged = fc

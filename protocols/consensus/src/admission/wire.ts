@@ -4,21 +4,22 @@ import { bool, type Codec, type Fields, list, option, struct, text, uint, union 
 
 import { configurationCodec } from "../log/entry.ts";
 import { diskStateCodec, lineageFields } from "./disk-state.ts";
-import type { AdmissionMessage, Ban, Charter, Founder, Knowledge, Page, Roster } from "./vocabulary.ts";
+import type { AdmissionMessage, Ban, Charter, Founder, Knowledge, Origin, Page, Roster } from "./vocabulary.ts";
 
 const names = list(text);
 const founders = list(struct<Founder>({ name: text, round: uint, directory: text, sinceMs: uint }));
+const origin = struct<Origin>({ state: text, replaces: names, terms: text });
 
 const knowledgeFields: Fields<Knowledge> = {
   name: text,
   seed: text,
   ...lineageFields,
   view: founders,
-  charter: option(struct<Charter>({ id: text, founders: names, disks: founders })),
+  charter: option(struct<Charter>({ id: text, founders: names, disks: founders, origin, resumedMs: option(uint) })),
   diskId: text,
   hasServed: bool,
   rosters: list(
-    struct<Roster>({ group: uint, initial: configurationCodec, configuration: configurationCodec, index: uint }),
+    struct<Roster>({ group: uint, initial: configurationCodec, configuration: configurationCodec, index: uint, isCertain: bool }),
   ),
   sightings: list(struct({ diskId: text, state: diskStateCodec })),
 };
@@ -43,6 +44,9 @@ export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMes
       accepts: text,
       abstains: bool,
       founders: names,
+      origin,
+      end: option(struct({ term: uint, index: uint })),
+      vote: text,
       address: text,
       contacts: list(struct({ name: text, address: text })),
       entrants: names,

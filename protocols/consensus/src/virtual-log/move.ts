@@ -35,6 +35,6 @@ export function readMove(data: Uint8Array): Move | undefined {
 }
 
 /** Turns the entry that orders an engine switch into a no-op, so that the layer above does not notice the switch. */
-export function asNoop({ term }: Entry): Entry {
+export function asNoop({ term }: Pick<Entry, "term">): Entry {
   return { term, kind: "noop", data: new Uint8Array(0) };
 }

@@ -1,7 +1,7 @@
 /**
  * One log over several consensus engines: a running group switches from one engine to another while clients use it.
  * This is the virtual log of Delos (Balakrishnan et al., OSDI 2020): each generation is a loglet, sealed by its last
- * entry, and the next loglet continues after the seal. Rules virtual-log-G1–virtual-log-G10 of PROTOCOL.md.
+ * entry, and the next loglet continues after the seal. Rules virtual-log-G1–virtual-log-G11 of PROTOCOL.md.
  *
  * The layer above sees a single log: indices continue, terms increase, and the seal between two generations is an
  * entry without effect. Messages and records of an engine carry the number of their generation, except those of the
@@ -12,7 +12,7 @@ import { invariant, type NodeId, type Position, type RequestId } from "@quorate/
 
 import type { Configuration, Entry, Generation, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary, OrderedLog, PeerStatus, Role } from "../log/ordered-log.ts";
-import type { ChangeProblem, InitialMembers } from "../membership/changes.ts";
+import { type ChangeProblem, initialConfiguration, type InitialMembers } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { type Ctx, FIRST, Loglet, recordOf, timerParts, withoutGeneration } from "./loglet.ts";
 import type { VirtualLogConfig, VirtualLogMessage, VirtualLogRecord } from "./messages.ts";
@@ -71,8 +71,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /** Whether this node knows which engine the cluster runs. A joining node learns that from another node's message. */
   private hasBegun: boolean;
   private isRecovered = false;
-  /** Whether the first members were given to {@link beginWith}, so that the log has to record them. */
-  private recordsInitial = false;
+  /** The beginning that {@link beginWith} has given the current generation, which the log records when it starts. */
+  private beginning: SnapshotMeta | undefined;
   /** The layer above has received all entries up to this one, or a snapshot that covers them. */
   private delivered: Index = 0;
   /**
@@ -133,6 +133,13 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     return this.current.log.knownIndex;
   }
 
+  /** The term and the index of the last entry that this node has without a gap. */
+  get end(): Pick<SnapshotMeta, "term" | "index"> {
+    const { log } = this.current;
+    const index = log.knownIndex;
+    return { term: (index > log.commitIndex ? log.entries(index, index)[0]! : log.snapshotMeta(index)).term, index };
+  }
+
   get configuration(): Configuration {
     return this.current.log.configuration;
   }
@@ -161,13 +168,24 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /**
    * Names the first members of a new log, if they were not known when it was created. Call this after recovery and
    * before the start. The log records them, and a log with records ignores the call.
+   * @param isResumed - Makes a log with records go on with these members, although its own have not agreed to that. All
+   *   its entries then count as committed (virtual-log-G11). That is done only once, so the first voter's id must be new.
    */
-  beginWith(initial: InitialMembers, firstCandidate?: NodeId): void {
-    if (this.isRecovered) return;
+  beginWith(initial: InitialMembers, firstCandidate?: NodeId, isResumed: boolean = false): void {
+    if (this.isRecovered) return isResumed ? this.resumeWith(initialConfiguration(initial)) : undefined;
     this.config = Object.freeze({ ...this.config, initial, firstCandidate });
     this.loglets = [this.create(this.generation, 0)];
     this.hasBegun = true;
-    this.recordsInitial = true;
+    this.beginning = this.current.log.snapshotMeta(0);
+  }
+
+  /** Ends the current generation after its last entry, and begins the next one on the same engine. */
+  private resumeWith(configuration: Configuration): void {
+    const { term, generation } = this;
+    if ([...members(this.configuration), ...this.configuration.removed].includes(configuration.voters[0]!)) return;
+    const index = this.delivered + this.survivingEntries().length + 1;
+    this.beginning = { index, term, configuration, configurationIndex: index, sealed: false };
+    this.recover({ type: "begin", generation: { ...generation, number: generation.number + 1 }, seal: this.beginning });
   }
 
   // Recovery.
@@ -185,7 +203,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
           this.recovered(record.generation);
           break;
         }
-        this.recoverSealed(record.seal.index);
+        this.recoverSealed(record.seal);
         this.append(record.generation, record.seal);
         break;
       case "snapshot": {
@@ -212,14 +230,14 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * Queues the recovered entries up to an engine switch at index `seal` for output. The switch was recorded on disk, so
+   * Queues the recovered entries up to an engine switch for output. The switch was recorded on disk, so
    * they are committed, even if no member is left to confirm that (virtual-log-G4).
    */
-  private recoverSealed(seal: Index): void {
+  private recoverSealed({ index, term }: SnapshotMeta): void {
     const first = this.delivered + this.undelivered.length + 1;
-    if (first > seal) return;
-    const entries = this.current.log.entries(first, seal);
-    this.undelivered = [...this.undelivered, ...entries.slice(0, -1), asNoop(entries.at(-1)!)];
+    if (first > index) return;
+    const entries = first < index ? this.current.log.entries(first, index - 1) : [];
+    this.undelivered = [...this.undelivered, ...entries.map(withoutMove), asNoop({ term })];
   }
 
   recoverCommitted(index: Index): Entry | undefined {
@@ -255,10 +273,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
       ctx.note({ type: "otherEngine", set: engine, found: this.generation.engine });
     }
     if (!this.hasBegun) return;
-    if (this.recordsInitial) {
-      const { generation, configuration } = this;
-      ctx.persist({ type: "begin", generation, seal: this.current.log.snapshotMeta(0) });
-      ctx.outputEagerly({ type: "configuration", index: 0, configuration, committed: true });
+    if (this.beginning !== undefined) {
+      const { generation, configuration, configurationIndex: index } = this;
+      ctx.persist({ type: "begin", generation, seal: this.beginning });
+      ctx.outputEagerly({ type: "configuration", index, configuration, committed: true });
     }
     if (this.undelivered.length > 0) {
       const entries = this.undelivered;
@@ -587,4 +605,9 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
 
 function noteDropped(ctx: Ctx, dropped: Dropped | undefined): void {
   if (dropped !== undefined) ctx.note(dropped);
+}
+
+/** A resumed log may end with a seal that has never taken effect. */
+function withoutMove(entry: Entry): Entry {
+  return entry.kind === "seal" ? asNoop(entry) : entry;
 }

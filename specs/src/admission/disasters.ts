@@ -1,0 +1,158 @@
+/**
+ * The deeds by which an operator gives a whole cluster up for a new one: a restore from a backup, a recovery from one
+ * survivor, and putting back snapshots of all volumes. In each of them, disks of the old cluster remain and keep running.
+ */
+
+import { type EngineName, type Entry, virtualLog } from "@quorate/consensus";
+import { listedId, NO_ORIGIN } from "@quorate/consensus/admission";
+import { fingerprint, type Random } from "@quorate/kernel";
+import type { RunView } from "@quorate/lab";
+
+import type { Machine } from "./machine.ts";
+import type { Operator } from "./operator.ts";
+import { type Site, Volume } from "./site.ts";
+import type { Truth } from "./truth.ts";
+import type { MachineVocabulary } from "./vocabulary.ts";
+
+/** The interval at which the operator looks whether the next snapshot is due, and how often it does so. */
+const LOOK_MS = 100;
+const LOOKS = 30;
+
+export class Disasters {
+  /** After all volumes were put back, the number of starts that each had then. It is empty once the cluster has resumed. */
+  readonly rolledBack: Map<Volume, number> = new Map();
+  /** Whether the operator has told the cluster to resume since then. */
+  hasAsked = false;
+  private readonly run: RunView<MachineVocabulary, Machine>;
+  private readonly truth: Truth;
+  private readonly operator: Operator;
+  private readonly engine: EngineName;
+  private isTakingSnapshots = false;
+  private backups = 0;
+
+  constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, operator: Operator, engine: EngineName) {
+    this.run = run;
+    this.truth = truth;
+    this.operator = operator;
+    this.engine = engine;
+  }
+
+  /**
+   * Restores a backup on the members. One of them may be left out, and run on with its old disk. Another may get the wrong
+   * backup, until the operator notices that after `forMs`.
+   */
+  restore(random: Random, forMs: number): void {
+    const { truth, operator } = this;
+    if (!operator.mayGiveUp) return;
+    const all = [...truth.members];
+    operator.giveUp();
+    if (all.length > 2 && random.chance(2, 3)) truth.members.delete(all[random.below(all.length)]![0]);
+    const origin = { ...NO_ORIGIN, state: `backup-${++this.backups}` };
+    const sites = [...truth.members.values()];
+    const founders = [...truth.members.keys()].toSorted();
+    const contacts = Array.from(truth.members, ([name, { address }]) => ({ name, address }));
+    const odd = sites.length > 2 && random.chance(1, 2) ? sites[random.below(sites.length)] : undefined;
+    for (const site of sites) {
+      site.settings = { ...site.settings!, contacts };
+      this.write(site, { origin: site === odd ? { ...origin, state: "another" } : origin, founders });
+    }
+    const { volume } = odd ?? {};
+    this.run.after(forMs, () => odd !== undefined && odd.volume === volume && operator.empty(odd, true));
+    this.run.mark("restored");
+  }
+
+  /** Makes one member the only founder of a new cluster. The others run on with their old disks, and are added again. */
+  recover(site: Site): void {
+    const { truth, operator } = this;
+    const { name = "" } = site.settings ?? {};
+    const { charter } = site.volume.page ?? {};
+    if (!operator.mayGiveUp || truth.members.get(name) !== site || charter?.id !== truth.first) return;
+    operator.giveUp();
+    const replaces = [charter.id, ...charter.origin.replaces];
+    this.write(site, { origin: { ...NO_ORIGIN, state: `survivor-${++this.backups}`, replaces }, founders: [name] });
+  }
+
+  /**
+   * Takes snapshots of the members one after the other, and later puts all of them back. The last member may keep its volume
+   * instead. One member stays off for `forMs`.
+   */
+  rollBackAll(random: Random, forMs: number): void {
+    const sites = [...this.truth.members.values()];
+    if (this.isTakingSnapshots || sites.length < 2 || !this.operator.mayGiveUp) return;
+    const order = sites.map((site) => [random.below(100), site] as const).toSorted(([a], [b]) => a - b);
+    const [absent, keepsLast] = [sites[random.below(sites.length)]!, random.chance(1, 4)];
+    const snapshots = new Map<Site, Volume>();
+    const look = (left: number): void => {
+      const [, next] = order[snapshots.size] ?? [];
+      this.isTakingSnapshots = left > 0 && next !== undefined;
+      if (next === undefined) {
+        const last = order.at(-1)![1];
+        if (keepsLast) snapshots.set(last, last.volume.copy());
+        return this.putBack(snapshots, absent, forMs);
+      }
+      // Each snapshot must refute all earlier ones, or else a majority of them could serve without noticing anything.
+      if (next.volume.isIntact && [...snapshots.values()].every((each) => this.truth.isRefutedBy(each, next))) {
+        snapshots.set(next, next.volume.copy());
+        this.operator.restart(next);
+      }
+      if (left > 0) this.run.after(LOOK_MS, () => look(left - 1));
+    };
+    look(LOOKS);
+  }
+
+  /** Tells the cluster to resume, on some node that says that it could. */
+  ask(): void {
+    const site = this.truth.sites.find(({ address }) => this.run.process(address)?.host?.standing?.heir !== undefined);
+    if (site === undefined || this.rolledBack.size === 0) return;
+    this.hasAsked = true;
+    this.run.request(site.address, { type: "resume" });
+  }
+
+  private putBack(snapshots: ReadonlyMap<Site, Volume>, absent: Site, forMs: number): void {
+    const { truth, operator } = this;
+    const volumes = [...snapshots.values()];
+    const isChain = volumes.every((volume, i) => volumes.slice(0, i).every((each) => truth.isRefutedBy(each, { volume })));
+    // The snapshots must be those of the present disks, and agree on who votes.
+    const isOfVoters = volumes.every(({ page }) => {
+      const rosters = page?.charter?.id === truth.first && page.ban === undefined ? page.rosters : [];
+      const hasAll = rosters.every(({ configuration, isCertain }) => {
+        const { voters, learners } = configuration;
+        const isSame = volumes.every((each) => listedId(configuration, each.page!.name) === each.page!.diskId);
+        return isCertain && isSame && voters.length === volumes.length && learners.length === 0;
+      });
+      return rosters.length > 0 && hasAll && rosters.length === truth.committed.size;
+    });
+    const isOfMembers = [...truth.members.values()].every((site) => snapshots.get(site)?.page?.name === site.settings!.name);
+    if (!operator.mayGiveUp || !isChain || !isOfVoters || !isOfMembers || truth.members.size < volumes.length) return;
+    // With several groups, no disk need have the latest log of each.
+    const committed = truth.committed.size === 1 ? truth.entries.get(1)! : [];
+    const kept = committed.slice(0, Math.max(...volumes.map((volume) => this.countHeld(volume, committed))));
+    operator.giveUp();
+    truth.entries.set(1, kept);
+    this.hasAsked = false;
+    for (const [site, volume] of snapshots) {
+      site.volume = Object.assign(volume, { isCopy: false });
+      this.rolledBack.set(volume, volume.page!.disk.starts);
+      operator.restart(site);
+    }
+    operator.switchOff(absent, forMs);
+  }
+
+  /** Returns how many of the first group's committed entries a volume holds. */
+  private countHeld(volume: Volume, committed: readonly Entry[]): number {
+    const log = virtualLog(this.engine, { voters: [] }, {});
+    for (const { group, record } of volume.log) if (group === 1) log.recover(record);
+    const entries = log.survivingEntries();
+    const before = log.knownIndex - entries.length;
+    const isOther = ({ kind, data }: Entry, i: number): boolean => {
+      return kind !== committed[before + i]?.kind || fingerprint(data) !== fingerprint(committed[before + i]!.data);
+    };
+    const at = entries.findIndex(isOther);
+    return before + (at < 0 ? entries.length : at);
+  }
+
+  private write(site: Site, restored: Volume["restored"]): void {
+    site.volume = Object.assign(new Volume(), { restored });
+    this.operator.restart(site);
+  }
+}
