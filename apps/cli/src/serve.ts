@@ -57,8 +57,16 @@ export async function serveWith(
     process.exit(EXIT.bug);
   });
   try {
-    await runNode(read, parent, terminal, hooks);
-    return EXIT.fine;
+    for (;;) {
+      try {
+        await runNode(read, parent, terminal, hooks);
+        return EXIT.fine;
+      } catch (error) {
+        const cause = error instanceof ServerError && error.data.code === "passing" ? error.cause : undefined;
+        if (!(cause instanceof HostError) || (cause.data.code !== "resumes" && hooks.restarts !== true)) throw error;
+        terminal.warn(`quorate: ${reasonOf(error)}`);
+      }
+    }
   } catch (error) {
     const isInUse = error instanceof ListenError && error.inUse;
     const reason = reasonOf(error) + (isInUse && hooks.portAdvice ? `: ${hooks.portAdvice}` : "");
@@ -77,6 +85,8 @@ interface NodeHooks {
   readonly logger?: Logger;
   /** What to tell the user if a port is in use. It depends on the command, because each has its own flags for ports. */
   readonly portAdvice?: string;
+  /** Whether the node starts again within the process when the cluster has rejected its data, instead of exiting. */
+  readonly restarts?: boolean;
   /** Called once the node's ports are open. */
   readonly onServing?: () => void;
   /** Called once the leaders of the node's consensus groups have confirmed that it can serve clients. */

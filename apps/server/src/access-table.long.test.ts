@@ -29,7 +29,7 @@ const NODE_RULES = {
     ${labRoutes("/lab/")
       .map(([file]) => file)
       .join(" ")}`,
-  operator: `/backup /consensus/move /consensus/refresh /members/add /members/promote /members/step-down /members/remove /members/update
+  operator: `/backup /consensus/move /consensus/refresh /members/add /members/promote /members/resume /members/step-down /members/remove /members/update
     /members/claim /consensus/defrag`,
 };
 

@@ -9,7 +9,7 @@ export {
 } from "./backup/continued-cluster.ts";
 export { hasNodeData, refuseIncomplete } from "./backup/directory-swap.ts";
 export { type KnownMember, readKnownMembers } from "./members/known-members.ts";
-export { forgetCluster, readSavedCluster, saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
+export { readSavedCluster, saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
 export { type Addresses, type Leadership, RunningNode, type RunningNodeOptions } from "./running-node.ts";
 export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";

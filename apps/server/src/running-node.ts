@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
 import { logLimits, REPLICA_DEFAULTS } from "@quorate/consensus";
-import { formerClustersOf, type Group, type GroupOptions, markJoiner, Node, type NodeGroup } from "@quorate/host";
+import { type Group, type GroupOptions, markJoiner, Node, type NodeGroup } from "@quorate/host";
 import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { notServing, type Operation, type PreparedService, type Service, type ServiceModule } from "@quorate/service";
@@ -24,16 +24,15 @@ import { sharesPeerPort } from "./listeners.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { isMemberList, memberList, needsMemberList } from "./members/member-list.ts";
-import { memberOperations } from "./members/operations.ts";
-import { CLUSTER_FILES, followInvitation } from "./members/place.ts";
-import { seedOfCluster } from "./members/rejoin.ts";
+import { memberOperations, resumeOperation } from "./members/operations.ts";
+import { adoptSettings, CLUSTER_FILES } from "./members/place.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
 import { refusedChanges } from "./settings/independence.ts";
 import { saveKept } from "./settings/kept-settings.ts";
-import type { CompleteSettings } from "./settings/node-settings.ts";
+import { type CompleteSettings, foundersOf } from "./settings/node-settings.ts";
 import { addressWarnings } from "./settings/own-address.ts";
 import { sharedSettings } from "./settings/shared-settings.ts";
 import { History } from "./status/history.ts";
@@ -111,8 +110,8 @@ export class RunningNode {
   private readonly request: RequestOptions;
   private requestTls: RequestOptions["tls"];
   private readonly rules: OperatorRules;
+  private readonly view: ClusterView;
   private readonly http: HttpPorts;
-  private isInvited = false;
   private hasAllGroups = false;
   private upkeep: NodeJS.Timeout | undefined;
 
@@ -150,14 +149,15 @@ export class RunningNode {
       groups: () => this.node.groups,
       reconfigure: (group, changes) => this.services.get(group)?.reconfigure?.(changes),
       mayGrow: !settings.foundsAlone,
-      serves: (name) => this.node.groups.some((group) => group.name === name && this.reporter.reasonOf(group) === ""),
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
-      request: this.request,
+      validators: settings.services.includes("ethereum") ? () => this.view.reports() : undefined,
       sharesPeerPort: sharesPeerPort(settings),
       checksRemovals: settings.checksRemovals,
     });
     this.reporter = new Reporter(this.node, settings, this.members, this.definitions, this.supervisor);
+    const [report, history] = [() => this.reporter.report(), () => this.history.read()];
+    this.view = new ClusterView({ self: name, report, history, request: this.request });
     this.http = this.createHttp();
   }
 
@@ -169,20 +169,24 @@ export class RunningNode {
     // Replicated services start first, so that they serve while the others are still loading.
     const replicated = this.definitions.filter(({ groupId }) => groupId > 0);
     const others = this.definitions.filter(({ groupId }) => groupId === 0);
-    const { dataDir, listeners } = this.options.settings;
+    const { settings, onFatal } = this.options;
+    const { dataDir, listeners } = settings;
     const hasListeners = listeners !== undefined;
-    for (const door of openDoors(this.options.settings)) this.logger.warn(door);
+    for (const door of openDoors(settings)) this.logger.warn(door);
     try {
       // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of replicated) await this.supervisor.prepare(definition);
-      if (needsMemberList(this.options.settings)) this.replicate(memberList());
+      if (needsMemberList(settings)) this.replicate(memberList());
       if (hasListeners) recallAnnounced(dataDir, this.node);
       const peer = await this.node.start();
       this.hasAllGroups = true;
       if (peer.port > 0) this.bound.set(PEER.name, peer);
       this.save();
       if (hasListeners) await this.listenForOperators();
+      else if (settings.membership === "founder" && this.node.clusterId === "") {
+        adoptSettings(settings, this.node, () => this.members.known(), this.stopping.signal).catch(onFatal);
+      }
       this.options.onListening?.(this.addresses);
       for (const definition of replicated) await this.supervisor.listen(definition);
       this.announce();
@@ -329,24 +333,6 @@ export class RunningNode {
     this.upkeep = setInterval(run, UPKEEP_MS).unref();
   }
 
-  /** Handles the news that a cluster with other founders or another token lists this node, whose data directory is empty. */
-  private onInvited(contacts: readonly string[]): void {
-    const { settings, onFatal } = this.options;
-    if (this.isInvited) return;
-    this.isInvited = true;
-    // With etcd's or ZooKeeper's settings, the start command has its own way to find the cluster.
-    if (settings.listeners !== undefined) return;
-    if (!settings.rejoin) {
-      const remedy = `empty the data directory, and start the node with --join ${contacts.join(",")}`;
-      return this.logger.warn(`a cluster with other founders or another token lists this node. To join it, ${remedy}`);
-    }
-    const onWait = (reason: string): void => this.logger.warn(`waiting for ${reason}`);
-    followInvitation(settings, contacts, () => this.node.clusterId === "", {
-      onWait,
-      signal: this.stopping.signal,
-    }).then((error) => error && onFatal(error), onFatal);
-  }
-
   /**
    * Writes to the data directory the settings that later starts must keep, and the description of a cluster that the
    * node has just joined. Later starts then need not wait for a member's answer, and are checked against these settings, even if this start
@@ -383,8 +369,10 @@ export class RunningNode {
         tls: listeners?.peerTls,
         onHttp: sharesPeerPort(settings) ? (...args) => this.http.acceptMember(...args) : undefined,
       },
-      seed: seedOfCluster(settings),
-      replaces: formerClustersOf(settings.clusterToken),
+      seed: settings.clusterToken,
+      terms: settings.terms,
+      // etcd and ZooKeeper go on by themselves after all their volumes were restored.
+      resumesUnasked: listeners !== undefined,
       // Each group needs a service that vouches for it. An application's own state machines have none.
       isUnused: () => {
         const names = [...this.definitions, ...this.node.groups.filter((group) => !isMemberList(group))].map(
@@ -392,7 +380,6 @@ export class RunningNode {
         );
         return names.length > 0 && names.every((name) => this.services.get(name)?.isUnused?.() === true);
       },
-      onInvited: (contacts) => this.onInvited(contacts),
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
       logDir: settings.logDir,
@@ -433,7 +420,7 @@ export class RunningNode {
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
-        founders: settings.founders,
+        founders: foundersOf(settings, this.node.standing?.charter),
         addressOf: (member, port) => this.members.addressOf(member, byName.get(port)!),
         denialOf: (client, header) => denialOf(client, header, this.rules),
         changeMembers: async (change) => (await this.members.change([change]))?.problem,
@@ -475,7 +462,7 @@ export class RunningNode {
     };
     const changes = memberOperations(members, settings.insecure && !checksCertificates);
     const backup = onceLoaded(backupOperation(node, settings, () => members.known(), this.services));
-    const shared = [...[...changes, ...consensusOperations(node)].map(onceLoaded), backup];
+    const shared = [...[...changes, resumeOperation(node), ...consensusOperations(node)].map(onceLoaded), backup];
     return new HttpPorts({
       settings,
       tls: this.tls,
@@ -483,12 +470,7 @@ export class RunningNode {
       warnings: node.warnings,
       reporter,
       history,
-      view: new ClusterView({
-        self: name,
-        report: () => reporter.report(),
-        history: () => history.read(),
-        request: this.request,
-      }),
+      view: this.view,
       registry: supervisor.registry,
       serviceChanges: () => supervisor.changes,
       operations: () => {

@@ -2,7 +2,7 @@
 
 import { type CallOptions, cancelled, LONGEST_TIMER_MS, pause, QuorateError, waitFor } from "@quorate/calls";
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
-import { type Group, HostError, publicError, transferLeadership } from "@quorate/host/portable";
+import { checkMajority, type Group, HostError, publicError, transferLeadership } from "@quorate/host/portable";
 
 import type { Requests } from "./requests.ts";
 
@@ -66,41 +66,17 @@ export class Administration {
     options: CallOptions,
   ): Promise<void> {
     const { group } = this;
-    // The leader refuses the change if the members are no longer the ones that were checked, as after a second removal.
-    const { configurationIndex: basedOn, configuration } = group.log;
-    const { voters } = configuration;
-    if (voters.length === 0) throw new QuorateError("unavailable", "this member belongs to no cluster yet");
-    const has = (type: MembershipChange["type"]): boolean => changes.some((change) => change.type === type);
-    const others = voters.filter((voter) => voter !== node);
-    const willVote = has("promote") || (voters.includes(node) && !has("remove") && !has("demote"));
-    const needed = ((others.length + Number(willVote)) >> 1) + 1;
-    // A member does not count at its new address, which may be wrong.
-    const asked = willVote && !has("describe") ? [...others, node] : others;
-    if (others.length > 0 && (willVote || voters.includes(node)))
-      await this.checkMajority(asked, needed, left(), options);
-    await this.send(group.reconfigure(changes, { timeoutMs: left(), basedOn }), options);
-  }
-
-  private async checkMajority(
-    voters: readonly string[],
-    needed: number,
-    timeoutMs: number,
-    { signal }: CallOptions,
-  ): Promise<void> {
-    const asked = this.group.rollCall(voters, needed, LONGEST_TIMER_MS).catch((cause: unknown) => {
+    if (group.log.configuration.voters.length === 0) {
+      throw new QuorateError("unavailable", "this member belongs to no cluster yet");
+    }
+    const checked = checkMajority(group, node, changes, LONGEST_TIMER_MS).catch((cause: unknown) => {
       throw new QuorateError("unavailable", "the other members could not be asked", "never", { cause });
     });
-    const { hasMajority, absent, unable } = await waitFor(asked, { signal, timeoutMs }, "no answer from the members");
-    if (hasMajority) return;
-    const need = `after this change, the cluster would need ${needed} working voters among ${voters.join(", ")}`;
-    if (voters.length - absent.length >= needed) {
-      throw new QuorateError("unavailable", `${need}, but ${unable.join(", ")} cannot serve calls now`);
-    }
-    const advice =
-      absent.length > 0
-        ? `but there is no answer from ${absent.join(", ")}. Start or remove the members that are down first`
-        : "because a member does not count until it has moved. Change `members` on all members instead";
-    throw new QuorateError("refused", `nothing was changed: ${need}, ${advice}`);
+    const limits = { signal: options.signal, timeoutMs: left() };
+    const { basedOn, shortfall } = await waitFor(checked, limits, "no answer from the members");
+    if (shortfall?.isPassing === true) throw new QuorateError("unavailable", shortfall.reason);
+    if (shortfall !== undefined) throw new QuorateError("refused", `nothing was changed: ${shortfall.reason}`);
+    await this.send(group.reconfigure(changes, { timeoutMs: left(), basedOn }), options);
   }
 
   private send<T>(request: Promise<T>, { signal }: CallOptions): Promise<T> {

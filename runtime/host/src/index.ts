@@ -7,6 +7,7 @@ export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
 export { StorageError } from "@quorate/storage";
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "./core/backup-frames.ts";
+export { checkMajority } from "./core/group/majority-check.ts";
 export { transferLeadership } from "./core/group/transfer.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
 export { publicError } from "./core/public-error.ts";
@@ -35,13 +36,12 @@ export {
   isMarkedIndependent,
   markFounder,
   markJoiner,
-  rejectDirectory,
+  readOrigin,
   setAsideIfRejected,
   unmarkFounder,
 } from "./server/members/disk-standing.ts";
 export { readPage } from "./server/members/page-file.ts";
 export { memberAddress } from "./core/membership.ts";
-export { formerClustersOf, recoveredToken, seedOf } from "./server/cluster-id.ts";
 export { type NodeOptions } from "./server/node-options.ts";
 export { Node } from "./server/node.ts";
 export { type ProcessOptions } from "./core/hosted-process.ts";
@@ -49,8 +49,7 @@ export { Channel, type Far } from "./server/thread/channel.ts";
 export { type NodeGroup, type SavedState } from "./core/group/node-group.ts";
 export { type ServiceNode, ThreadNode } from "./server/thread/thread-node.ts";
 export { type ThreadProcesses } from "./server/thread/thread-processes.ts";
-export { listenForMembers } from "./server/members/listen-for-members.ts";
-export { givenName } from "@quorate/consensus/admission";
+export { type Charter, givenName, type Origin } from "@quorate/consensus/admission";
 export { unusedName } from "./server/members/reused-name.ts";
 export { isUnstartedMember, unstartedMember } from "./core/unstarted-member.ts";
 export type { PeerLogin } from "./server/transport/login.ts";

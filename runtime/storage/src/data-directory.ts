@@ -2,7 +2,7 @@
  * The data directory of one node: its owner, its format, and a lock against a
  * second process.
  *
- *     FORMAT          "quorate data 5": decides whether the rest can be read
+ *     FORMAT          "quorate data 6": decides whether the rest can be read
  *     identity.json   formatVersion, directoryId, seed, nodeId, created, hasLog; with a copy (see small-file.ts)
  *     lock.*          the process that uses it (see lock.ts)
  *     wal/            the write-ahead log and the checkpoints, or a link to them (see log-directory.ts)
@@ -52,7 +52,7 @@ interface Claim {
   readonly mended: readonly string[];
 }
 
-const FORMAT = 5;
+const FORMAT = 6;
 const FORMAT_TEXT = `quorate data ${FORMAT}\n`;
 const FORMAT_NAME = "FORMAT";
 const IDENTITY_NAME = "identity.json";

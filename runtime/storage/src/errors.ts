@@ -81,7 +81,7 @@ function describe(fault: StorageFault): string {
       return `${fault.path} is in use by process ${fault.pid}: stop that process, which may run in another container, or choose another directory`;
     case "identityMismatch":
       return fault.found.nodeId === fault.expected.nodeId
-        ? `${fault.path} belongs to a cluster with other founders, or with another name or token: correct the settings or choose another directory`
+        ? `${fault.path} belongs to a cluster with the name or token "${fault.found.seed}": correct the settings or choose another directory`
         : `${fault.path} belongs to node "${fault.found.nodeId}", not to node "${fault.expected.nodeId}": correct the settings or choose another directory`;
     case "corruptIdentity":
       return `${fault.path} cannot be read (${fault.reason}): put back a copy of that file. Or move the data away, and let the member rejoin its cluster or restore a backup${UNCHANGED}`;

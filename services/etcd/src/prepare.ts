@@ -11,7 +11,7 @@ import { type Registry } from "prom-client";
 
 import { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 import { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
-import { idSources } from "./gateway/founders.ts";
+import { foundingOf } from "./gateway/founders.ts";
 import type { MemberUrls } from "./gateway/members.ts";
 import type { Denials } from "./gateway/operations.ts";
 import { EtcdServer } from "./gateway/server.ts";
@@ -55,10 +55,11 @@ export function prepare(
     group,
     store,
     clock: host.clock,
-    ...idSources(clusterToken, founders),
+    clusterToken,
+    founding: () => foundingOf(node.standing?.charter?.founders ?? founders.map(({ name }) => name), node.origin),
     urlsOf: (name, address) => {
       const place = memberAddress(address);
-      const member = place ? { name, ...place } : founders.find((each) => each.name === name);
+      const member = place ? { name, ...place } : [...founders, ...host.members].find((each) => each.name === name);
       return member && urlsOf(member, host);
     },
     change: changeMembers,

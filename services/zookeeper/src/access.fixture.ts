@@ -109,7 +109,7 @@ DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
   // Spy on `listen`, because the node does not report which ports these HTTP servers get.
   const { mock } = t.mock.method(HttpPort.prototype, "listen");
   return {
-    settings: { fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map(), onServers: () => {} } },
+    settings: { fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map() } },
     open: async ({ http = "", zookeeper = "" }) => {
       await protect(t, zookeeper);
       const bound = await Promise.all(mock.calls.map(({ result }) => result!));

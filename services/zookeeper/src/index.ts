@@ -1,4 +1,4 @@
-export { adoptTree, type FetchedTree, fetchLaterTree } from "./migration/adoption.ts";
+export { adoptTree, type FetchedTree, fetchLaterTree, queryBeginnings } from "./migration/adoption.ts";
 export { type Rehearsal, rehearse } from "./migration/rehearsal.ts";
 export { hexOf, readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";
@@ -8,20 +8,22 @@ export {
   convertBack,
   markConverted,
   mendConverted,
-  parseToken,
+  parseState,
   setAside,
+  stateIn,
   unconvertedFiles,
 } from "./migration/conversion.ts";
 export { jvmOptions } from "./compat/jvm-options.ts";
 export {
-  foundingPlace,
+  checkGroups,
+  FIXED_GROUPS,
   INITIALIZE,
-  otherEnsemble,
+  mayBeginEmpty,
+  nodeDirectory,
+  placeOf,
   type ServerPlacement,
-  queryPlace,
-  type Retained,
-  savedPlace,
 } from "./compat/place.ts";
+export { memberName, nameAfter } from "./ensemble/member-names.ts";
 export { translate } from "./compat/translate.ts";
 export type { FromZooConfig } from "./prepare.ts";
 export { ZooConfigError } from "./compat/config-error.ts";

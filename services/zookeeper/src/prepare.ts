@@ -6,7 +6,6 @@ import { heapBudget, type PreparedService, type ServiceHost, storeViews } from "
 import { ConfiguredPorts } from "./compat/configured-ports.ts";
 import { withZooConfig } from "./compat/translate.ts";
 import type { ZooConfig } from "./compat/zoo-config.ts";
-import { type ConfiguredServer, serversIn } from "./ensemble/configured-servers.ts";
 import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { Routines, type RoutinesOptions } from "./ensemble/routines.ts";
@@ -24,8 +23,6 @@ export interface FromZooConfig extends Pick<RoutinesOptions, "lines" | "onFatal"
   readonly zooConfig: ZooConfig;
   /** TLS settings for the client ports. Their certificates may be renewed while the server runs. */
   readonly clientTls: PortTls | undefined;
-  /** Receives the servers in `/zookeeper/config` after each change. */
-  readonly onServers: (servers: readonly ConfiguredServer[]) => void;
 }
 
 export function prepare(
@@ -49,10 +46,7 @@ export function prepare(
     allowsReconfig,
     servers: zooConfig?.servers,
     groupLines,
-    onChange: (configuration) => {
-      ports?.follow(configuration);
-      fromFile?.onServers(serversIn(configuration));
-    },
+    onChange: (configuration) => ports?.follow(configuration),
   });
   const routines = fromFile?.lines.size
     ? new Routines(host, group, store, { ...fromFile, groupLines, allowsReconfig, login: zooConfig?.quorumTls?.login })

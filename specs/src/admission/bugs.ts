@@ -207,7 +207,13 @@ class WaitsForLearners extends Admission {
 class ResumesWithoutVoter extends Admission {
   protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
     const absent = this.voters.filter((id) => !nodes.some(({ diskId }) => diskId === id));
-    const imagined = absent.map((diskId) => ({ diskId, run: "", abstains: true, end: { term: 0, index: 0 }, rosters: [] }));
+    const imagined = absent.map((diskId) => ({
+      diskId,
+      run: "",
+      abstains: true,
+      end: { term: 0, index: 0 },
+      rosters: [],
+    }));
     const roll = nodes.some(({ abstains }) => abstains) ? super.rollAmong([...nodes, ...imagined]) : undefined;
     return roll && { ...roll, voters: roll.voters.filter((id) => !absent.includes(id)) };
   }
@@ -407,15 +413,82 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     KeepsAllSightings,
     { losses: 1 },
   ),
-  planted("founds-with-any-state", "founders with different first states do not agree (admission-A1)", ["I9"], FoundsWithAnyState, { disasters: 1 }),
-  planted("joins-with-any-state", "a restored disk joins only a cluster that began with its state (admission-A2)", ["I9"], JoinsWithAnyState, { disasters: 1 }),
-  planted("stays-with-first-offer", "an empty disk prefers a restored cluster to what is left of the old one (admission-A2)", ["liveness"], StaysWithFirstOffer, { nodes: 4, losses: 1, disasters: 1 }),
-  planted("waits-for-learners", "a new group begins although a learner is down (admission-A7)", ["liveness"], WaitsForLearners, { changes: 2, deedMs: 300 }),
-  planted("restored-cluster-yields", "a restored cluster does not yield to the older one (admission-A8)", ["I6", "liveness"], RestoredClusterYields, { disasters: 1 }),
-  planted("ignores-successor", "the members of a cluster that was replaced stop when they meet its successor (admission-A10)", ["liveness"], IgnoresSuccessor, { disasters: 1 }),
-  planted("resumes-without-voter", "a cluster resumes only when every voter is present (admission-A11)", ["I10"], ResumesWithoutVoter, { disasters: 2 }),
-  planted("resumes-from-shortest-log", "a cluster resumes from the latest log (admission-A11)", ["I2"], ResumesFromShortestLog, { disasters: 2 }),
-  planted("resumes-with-majority", "a cluster resumes only if the disks that abstain leave no majority (admission-A11)", ["I10"], ResumesWithMajority, { losses: 2 }, ["partitions"]),
-  planted("resumes-on-own-word", "the heir acts only when all voters have voted for its roll (admission-A11)", ["I10"], ResumesOnOwnWord, { twins: 1 }),
-  planted("resumes-unasked", "a cluster resumes only when an operator says so, unless its settings allow it (admission-A11)", ["I10"], ResumesUnasked, { disasters: 2, unasked: 0 }),
+  planted(
+    "founds-with-any-state",
+    "founders with different first states do not agree (admission-A1)",
+    ["I9"],
+    FoundsWithAnyState,
+    { disasters: 1 },
+  ),
+  planted(
+    "joins-with-any-state",
+    "a restored disk joins only a cluster that began with its state (admission-A2)",
+    ["I9"],
+    JoinsWithAnyState,
+    { disasters: 1 },
+  ),
+  planted(
+    "stays-with-first-offer",
+    "an empty disk prefers a restored cluster to what is left of the old one (admission-A2)",
+    ["liveness"],
+    StaysWithFirstOffer,
+    { nodes: 4, losses: 1, disasters: 1 },
+  ),
+  planted(
+    "waits-for-learners",
+    "a new group begins although a learner is down (admission-A7)",
+    ["liveness"],
+    WaitsForLearners,
+    { changes: 2, deedMs: 300 },
+  ),
+  planted(
+    "restored-cluster-yields",
+    "a restored cluster does not yield to the older one (admission-A8)",
+    ["I6", "liveness"],
+    RestoredClusterYields,
+    { disasters: 1 },
+  ),
+  planted(
+    "ignores-successor",
+    "the members of a cluster that was replaced stop when they meet its successor (admission-A10)",
+    ["liveness"],
+    IgnoresSuccessor,
+    { disasters: 1 },
+  ),
+  planted(
+    "resumes-without-voter",
+    "a cluster resumes only when every voter is present (admission-A11)",
+    ["I10"],
+    ResumesWithoutVoter,
+    { disasters: 2 },
+  ),
+  planted(
+    "resumes-from-shortest-log",
+    "a cluster resumes from the latest log (admission-A11)",
+    ["I2"],
+    ResumesFromShortestLog,
+    { disasters: 2 },
+  ),
+  planted(
+    "resumes-with-majority",
+    "a cluster resumes only if the disks that abstain leave no majority (admission-A11)",
+    ["I10"],
+    ResumesWithMajority,
+    { losses: 2 },
+    ["partitions"],
+  ),
+  planted(
+    "resumes-on-own-word",
+    "the heir acts only when all voters have voted for its roll (admission-A11)",
+    ["I10"],
+    ResumesOnOwnWord,
+    { twins: 1 },
+  ),
+  planted(
+    "resumes-unasked",
+    "a cluster resumes only when an operator says so, unless its settings allow it (admission-A11)",
+    ["I10"],
+    ResumesUnasked,
+    { disasters: 2, unasked: 0 },
+  ),
 ];

@@ -111,7 +111,9 @@ export class Disasters {
   private putBack(snapshots: ReadonlyMap<Site, Volume>, absent: Site, forMs: number): void {
     const { truth, operator } = this;
     const volumes = [...snapshots.values()];
-    const isChain = volumes.every((volume, i) => volumes.slice(0, i).every((each) => truth.isRefutedBy(each, { volume })));
+    const isChain = volumes.every((volume, i) =>
+      volumes.slice(0, i).every((each) => truth.isRefutedBy(each, { volume })),
+    );
     // The snapshots must be those of the present disks, and agree on who votes.
     const isOfVoters = volumes.every(({ page }) => {
       const rosters = page?.charter?.id === truth.first && page.ban === undefined ? page.rosters : [];
@@ -122,7 +124,9 @@ export class Disasters {
       });
       return rosters.length > 0 && hasAll && rosters.length === truth.committed.size;
     });
-    const isOfMembers = [...truth.members.values()].every((site) => snapshots.get(site)?.page?.name === site.settings!.name);
+    const isOfMembers = [...truth.members.values()].every(
+      (site) => snapshots.get(site)?.page?.name === site.settings!.name,
+    );
     if (!operator.mayGiveUp || !isChain || !isOfVoters || !isOfMembers || truth.members.size < volumes.length) return;
     // With several groups, no disk need have the latest log of each.
     const committed = truth.committed.size === 1 ? truth.entries.get(1)! : [];

@@ -183,7 +183,10 @@ export class Host {
     const groups = [...this.logs].map(([group, log]) => viewOf(group, log, this.running.has(group)));
     const contacts = this.contacts;
     this.known = [...contacts, ...this.settings.contacts];
-    const described = JSON.stringify([groups.map(({ leader, committed, end }) => [leader, committed?.index, end]), contacts]);
+    const described = JSON.stringify([
+      groups.map(({ leader, committed, end }) => [leader, committed?.index, end]),
+      contacts,
+    ]);
     if (described !== this.described) this.tell({ type: "host", groups, contacts });
     this.described = described;
     const position = this.durablePosition;

@@ -125,7 +125,9 @@ export class Operator {
   /** Whether the cluster is in good enough order for the truth to tell what its successor must be like. */
   get mayGiveUp(): boolean {
     const { truth } = this;
-    const foundsAlone = truth.sites.some(({ settings }) => settings?.founding === "all" && settings.founders.length === 1);
+    const foundsAlone = truth.sites.some(
+      ({ settings }) => settings?.founding === "all" && settings.founders.length === 1,
+    );
     const isInOrder = truth.committed.size > 0 && truth.isSettled && this.hasEverybodyServed && !this.hasCopyAtAddress;
     return isInOrder && !this.isDone && !truth.mayFoundAgain && !foundsAlone;
   }
@@ -184,7 +186,8 @@ export class Operator {
     // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty volume.
     const isGivenUp = this.truth.former.has(charter?.id ?? "") && this.isMember(site);
     const hasStopped = verdict !== undefined && verdict.type !== "outdated";
-    const isUnneeded = verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed) || (isGivenUp && hasStopped);
+    const isUnneeded =
+      verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed) || (isGivenUp && hasStopped);
     if (isUnneeded && !(site.isTwin && site.volume.isCopy)) this.empty(site, true);
   }
 

@@ -22,7 +22,10 @@ const parameters: Parameters = {
   answers: choice("1: the transport can answer a node that is not at its member's address", [0, 1, 1]),
   losses: choice("1: disks are wiped; 2: they are also damaged and rolled back", [0, 1, 1, 2, 2]),
   changes: choice("1: members are added and removed; 2: they also lose and regain their votes", [0, 1, 1, 2]),
-  disasters: choice("1: the cluster is restored and recovered; 2: all volumes are rolled back; 3: both", [0, 0, 1, 2, 3]),
+  disasters: choice(
+    "1: the cluster is restored and recovered; 2: all volumes are rolled back; 3: both",
+    [0, 0, 1, 2, 3],
+  ),
   unasked: choice("1: a cluster whose volumes were all rolled back resumes without an operator", [0, 1]),
   twins: choice(
     "other machines run 1: copies; 2: a cluster with the same names; 3: one with another seed",

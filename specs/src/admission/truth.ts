@@ -4,7 +4,14 @@
  * workload asks it what the nodes should have concluded.
  */
 
-import { type Configuration, type Entry, type Index, initialConfiguration, isQuorum, type VirtualLog } from "@quorate/consensus";
+import {
+  type Configuration,
+  type Entry,
+  type Index,
+  initialConfiguration,
+  isQuorum,
+  type VirtualLog,
+} from "@quorate/consensus";
 import { type Charter, isVacancy, listedId, nameOf, type Page } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 

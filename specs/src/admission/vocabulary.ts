@@ -1,6 +1,14 @@
 /** What a simulated machine exchanges with the lab. */
 
-import type { Configuration, Entry, Index, LogRequest, LogResponse, SnapshotMeta, VirtualLogVocabulary } from "@quorate/consensus";
+import type {
+  Configuration,
+  Entry,
+  Index,
+  LogRequest,
+  LogResponse,
+  SnapshotMeta,
+  VirtualLogVocabulary,
+} from "@quorate/consensus";
 import type { AdmissionMessage, Standing } from "@quorate/consensus/admission";
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 

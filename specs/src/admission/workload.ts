@@ -244,7 +244,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   private checkResumption(heir: NodeId): void {
     const { rolledBack, hasAsked } = this.operator.disasters;
     const [absent] = [...rolledBack].find(([volume, starts]) => volume.page!.disk.starts === starts) ?? [];
-    if (rolledBack.size === 0) this.fail("admission-I10", `${heir} resumes a cluster that has a majority, or has resumed`);
+    if (rolledBack.size === 0)
+      this.fail("admission-I10", `${heir} resumes a cluster that has a majority, or has resumed`);
     else if (absent !== undefined) this.fail("admission-I10", `${heir} resumes without ${absent.page!.name}`);
     else if (!hasAsked && !this.options.resumesUnasked) this.fail("admission-I10", `${heir} resumes unasked`);
     rolledBack.clear();
@@ -272,7 +273,10 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     const { id: clusterId, founders, disks, origin, resumedMs } = standing!.charter!;
     if (volume.isCopy) return;
     if ((volume.restored?.origin ?? origin).state !== origin.state) {
-      this.fail("admission-I9", `${diskId} has ${volume.restored!.origin.state}, but runs in a cluster of ${origin.state}`);
+      this.fail(
+        "admission-I9",
+        `${diskId} has ${volume.restored!.origin.state}, but runs in a cluster of ${origin.state}`,
+      );
     }
     const key = `${clusterId} ${diskId}`;
     if ((this.holders.get(key) ?? volume) !== volume) this.fail("admission-I3", `a second disk acts as ${diskId}`);

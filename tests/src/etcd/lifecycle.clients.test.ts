@@ -11,6 +11,7 @@ import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Authority } from "@quorate/testkit/authority";
+import { copyDataDirectory } from "@quorate/testkit/cleanup";
 import { COMMAND } from "@quorate/testkit/node-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { Program } from "@quorate/testkit/programs";
@@ -91,6 +92,14 @@ class Machine {
   async kill(): Promise<void> {
     this.process?.kill();
     await this.process?.ended();
+  }
+
+  takeSnapshot(): void {
+    copyDataDirectory(this.file("data"), this.file("snapshot"));
+  }
+
+  restoreSnapshot(): void {
+    copyDataDirectory(this.file("snapshot"), this.file("data"));
   }
 
   wipe(): void {
@@ -211,10 +220,8 @@ test("the only founder of a grown cluster loses its disk, starts with its first 
   a.wipe();
   a.start(listOf(a));
   assert.equal(await until("a reads", () => a.etcdctl.do(["get", "key"])), "");
-  // It gives that cluster up when it meets the older one, and asks for a restart.
+  // It gives that cluster up when it meets the older one, and starts again by itself.
   for (const machine of [b, c]) machine.start(listOf(a, b, c), "--initial-cluster-state=existing");
-  assert.equal(await a.process!.ended(), 75, a.process!.stderr);
-  a.start(listOf(a));
   await a.hasData();
   assert.deepEqual(await a.names(), ["a", "b", "c"]);
 });
@@ -247,6 +254,29 @@ test("a member that has lost its disk rejoins with either --initial-cluster-stat
     await c.hasData();
     assert.equal(await c.id(), id);
   }
+});
+
+test("all members serve again after their directories were put back from snapshots of different times", async (t) => {
+  const all = await foundThree(t);
+  const [a, b, c] = all;
+  const ids = await Promise.all(all.map((machine) => machine.id()));
+  for (const machine of all) {
+    await machine.kill();
+    machine.takeSnapshot();
+    machine.start(listOf(...all));
+    await until("a write succeeds", () => machine.etcdctl.do(["put", "last", machine.name]));
+    for (const each of all) await each.hasData();
+  }
+  for (const machine of all) await machine.kill();
+  for (const machine of all) machine.restoreSnapshot();
+  for (const machine of all) machine.start(listOf(...all));
+  for (const machine of all) await machine.hasData();
+  assert.match(c.process!.stderr, /resumes from the disk of c.*fencing tokens may repeat/);
+  assert.equal(await a.etcdctl.do(["get", "last"]), "last\nb\n");
+  assert.deepEqual(await Promise.all(all.map((machine) => machine.id())), ids);
+  for (const next of [0, 1]) await until("it votes", () => all.at(next - 1)!.etcdctl.do(["move-leader", ids[next]!]));
+  await c.kill();
+  await until("a and b write", () => b.etcdctl.do(["put", "later", "value"]));
 });
 
 const FORCE = "--force-new-cluster";

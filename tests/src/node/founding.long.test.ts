@@ -191,14 +191,31 @@ test("a service that is added while a member is down harms no other, and begins 
     await cluster.takesPart("n1", "voters");
   }));
 
-test("an added member rejoins although the member in its --join has been removed", () =>
+test("a service that is added while a learner is down begins", () =>
+  withCluster(REJOINING, async (cluster) => {
+    await change(cluster.http("n1"), "add", "n4", "--address", cluster.peer("n4"), "--learner");
+    cluster.launchAdded("n4", cluster.peer("n1"));
+    await cluster.takesPart("n4", "learners");
+    await cluster.killAll();
+    for (const name of NAMES) cluster.launch(name, { "--services": "etcd,chubby" });
+    await cluster.serving(...NAMES);
+    const backup = await quorate("backup", path.join(cluster.directory, "backup"), "--endpoints", cluster.http("n1"));
+    assert.match(backup.stdout, /chubby/);
+    cluster.launchAdded("n4", cluster.peer("n1"), ["--services", "etcd,chubby"]);
+    await cluster.takesPart("n4", "learners");
+  }));
+
+test("an added member whose --join names only a removed member waits after losing its disk, and says what to set", () =>
   withCluster(REJOINING, async (cluster) => {
     await put(cluster, "n1", "kept");
     await add(cluster, "n4", "n1");
     await change(cluster.http("n2"), "remove", "n1");
     await cluster.process("n1").ended();
     await wipe(cluster, "n4");
-    cluster.launchAdded("n4", cluster.peer("n1"), ["--rejoin"]);
+    const n4 = cluster.launchAdded("n4", cluster.peer("n1"), ["--rejoin"]);
+    await n4.until("n4 says why it waits", () => n4.stdout.includes("put present members there"));
+    await n4.killed();
+    cluster.launchAdded("n4", `${cluster.peer("n1")},${cluster.peer("n2")}`, ["--rejoin"]);
     await has(cluster, "n4", "kept");
   }));
 
@@ -209,7 +226,7 @@ test("a cluster with its own token is founded, although a member of a retired on
     assert.equal((await quorate("init", "--data-dir", cluster.dataDir("n1"))).status, 0);
     for (const name of NAMES) {
       cluster.launch(name, { "--cluster-token": "new" });
-      if (name === "n1") await logs(cluster, name, /another one lists this node/);
+      if (name === "n1") await logs(cluster, "n4", /n1 belongs to a cluster with another name or token/);
     }
     await put(cluster, "n1", "new");
     await has(cluster, "n3", "new");
@@ -312,7 +329,7 @@ test("a stranger with the same names at a member's address does no harm, to a di
     }),
   ));
 
-test("snapshots of the members from different times keep their data, and only the outdated disks abstain", () =>
+test("after snapshots from different times were put back, the outdated disks abstain until quorate resume", () =>
   withCluster(REJOINING, async (cluster) => {
     const snapshot = (name: NodeName): string => path.join(cluster.directory, `snapshot-${name}`);
     for (const name of NAMES) {
@@ -324,13 +341,31 @@ test("snapshots of the members from different times keep their data, and only th
     }
     await cluster.killAll();
     for (const name of NAMES) copyDataDirectory(snapshot(name), cluster.dataDir(name));
-    for (const name of NAMES) cluster.launch(name);
+    const resume = () => quorate("resume", "--endpoints", cluster.http("n2"));
+    const doctor = async () => (await quorate("doctor", "--endpoints", cluster.http("n2"))).stdout;
+    for (const name of ["n2", "n3"] as const) cluster.launch(name);
+    await logs(cluster, "n2", /older copy/);
+    assert.match((await resume()).stderr, /nothing was changed: .* every voter runs/);
+    cluster.launch("n1");
     for (const name of ["n1", "n2"] as const) {
       await until(`${name} abstains`, async () =>
         /older copy.*keeps its data/.test((await cluster.status(name)).reason),
       );
     }
+    await until("doctor names the way out", async () =>
+      /quorate resume goes on from the latest, that of n3/.test(await doctor()),
+    );
     assert.deepEqual(setAside(cluster), []);
+
+    assert.match((await resume()).stdout, /resumes from the disk of n3/);
+    for (const name of ["n1", "n2"] as const) {
+      assert.equal(await cluster.process(name).ended(), PASSING);
+      cluster.launch(name);
+    }
+    for (const name of NAMES) await cluster.takesPart(name, "voters");
+    await has(cluster, "n1", "n2");
+    assert.match(cluster.log("n3"), /are lost, and revisions and fencing tokens may repeat/);
+    assert.match(await doctor(), /has resumed from rolled-back disks .* fencing tokens may repeat/);
   }));
 
 test("a rolled-back disk is set aside once the other members have gone on without it", () =>
@@ -377,4 +412,36 @@ test("members that were restored from different backups refuse each other, even 
     await logs(cluster, "n3", /n1 was restored from another backup/);
     assert.equal((await cluster.status("n3")).healthy, false);
     await has(cluster, "n1", "first");
+  }));
+
+test("a wiped founder of a restored cluster rejoins it, although a member of the old cluster still dials it", () =>
+  withCluster(REJOINING, async (cluster) => {
+    await add(cluster, "n4", "n1");
+    await put(cluster, "n1", "saved");
+    const file = path.join(cluster.directory, "backup");
+    assert.equal((await quorate("backup", file, "--endpoints", cluster.http("n1"))).status, 0);
+    await wipe(cluster, ...NAMES);
+    const list = NAMES.map((name) => `${name}=${cluster.peer(name)}`).join(",");
+    for (const name of NAMES) {
+      const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", list, "--force"];
+      assert.equal((await quorate("restore", file, ...place)).status, 0);
+    }
+    await cluster.start(...NAMES);
+    for (const name of NAMES) await cluster.takesPart(name, "voters");
+    const idAt = async (name: NodeName): Promise<unknown> => {
+      const response = await fetch(`http://${cluster.etcd(name)}/v3/maintenance/status`, {
+        method: "POST",
+        body: "{}",
+      });
+      return /"cluster_id":"\d+"/.exec(await response.text())![0];
+    };
+    await wipe(cluster, "n2");
+    await cluster.kill("n1");
+    await cluster.kill("n3");
+    cluster.launch("n2");
+    await logs(cluster, "n2", /n2 joins the cluster/);
+    await cluster.start("n1", "n3");
+    await cluster.takesPart("n2", "voters");
+    await has(cluster, "n2", "saved");
+    assert.equal(await idAt("n2"), await idAt("n1"));
   }));

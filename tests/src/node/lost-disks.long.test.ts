@@ -126,25 +126,18 @@ test("a member that loses its disk and reaches nobody at first does not take its
     await works(cluster, "n2");
   }));
 
-test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
-  // Only the nodes in this set are started with `--cluster-token`. Removing a node from the set imitates a restored
-  // member, which has the token only in its data directory.
+test("an empty member without its cluster's token waits, and says what to set", () => {
   const withToken = new Set<NodeName>(NAMES);
-  const flagsOf = (name: NodeName): readonly string[] => {
-    return withToken.has(name) ? ["--cluster-token", "restored"] : [];
-  };
+  const flagsOf = (name: NodeName): readonly string[] => (withToken.has(name) ? ["--cluster-token", "ours"] : []);
   return withCluster({ flags: ["--rejoin"], flagsOf, services: "etcd" }, async (cluster) => {
     await loseDisk(cluster, "n2");
     withToken.delete("n2");
-    await Promise.all([cluster.kill("n1"), cluster.kill("n3")]);
-    const n2 = cluster.launch("n2");
-    await n2.serves("http");
-    await cluster.start("n1", "n3");
-    assert.equal(await n2.ended(), PASSING);
+    cluster.launch("n2");
+    await until("n2 says why it waits", () => /another name or token.*give it the same one/.test(cluster.log("n2")));
+    await cluster.kill("n2");
+    fs.rmSync(cluster.dataDir("n2"), { recursive: true });
+    withToken.add("n2");
     cluster.launch("n2");
     await hasRejoined(cluster, "n2");
-    await cluster.kill("n2");
-    await cluster.start("n2");
-    await works(cluster, "n2");
   });
 });

@@ -70,9 +70,7 @@ test("a change that would stop the cluster is rejected with the reason, and a le
     assert.equal(refused.status, 1);
     assert.match(
       refused.stderr,
-      new RegExp(
-        `without ${leader} only 1 of the 2 voters of etcd would be running, but 2 are needed: start ${second} first`,
-      ),
+      new RegExp(`etcd needs ${leader}: .* 2 working voters among .*, but there is no answer from ${second}`),
     );
     assert.match((await members(http, "remove", "n9")).stderr, /n9 is not a member/);
     assert.match((await members(http, "promote", first!)).stderr, /only learners can be promoted/);

@@ -88,7 +88,7 @@ test("a node of another cluster is rejected, by its own data directory and by it
     const before = fingerprint(cluster.dataDir("n3"));
     await refuses(
       cluster.launch("n3", { "--cluster-token": "other" }),
-      /^quorate: .*n3 belongs to a cluster with other founders, or with another name or token/,
+      /^quorate: .*n3 belongs to a cluster with the name or token "quorate"/,
     );
     assert.deepEqual(fingerprint(cluster.dataDir("n3")), before);
     const stranger = cluster.launch("n3", {
@@ -96,7 +96,7 @@ test("a node of another cluster is rejected, by its own data directory and by it
       "--data-dir": path.join(cluster.directory, "other"),
     });
     await stranger.until("n3 logs why it waits", () => {
-      return /n1 belongs to another cluster, which has other founders or another name or token/.test(stranger.stderr);
+      return /n1 belongs to a cluster with another name or token/.test(stranger.stderr);
     });
     await stranger.killed();
     await works(cluster, "n1");

@@ -12,8 +12,13 @@ import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
 import { read, sync } from "../../../services/zookeeper/dist/client/requests.js";
-import { queryStates } from "../../../services/zookeeper/dist/compat/place.js";
-import { convert, fetchLaterTree, foundingPlace, readZooConfig } from "../../../services/zookeeper/dist/index.js";
+import {
+  convert,
+  fetchLaterTree,
+  placeOf,
+  queryBeginnings,
+  readZooConfig,
+} from "../../../services/zookeeper/dist/index.js";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 import { filesUpTo, REAL_SERVERS, writeFiles } from "../../../services/zookeeper/dist/migration/files.fixture.js";
 
@@ -100,8 +105,11 @@ test("a server that may have voted keeps its tree, although another one has late
   ensemble.launch(3);
   await logs(3, /3 serves/);
   const config = readZooConfig(ensemble.file(1));
-  const place = await convert(config, foundingPlace(config), assert.fail);
-  await until("server 3 reports its state", async () => (await queryStates(config, place)).has("3"));
+  const place = { ...placeOf(config), clusterToken: "quorate" };
+  await convert(config, place, assert.fail);
+  await until("server 3 reports its state", async () =>
+    (await queryBeginnings(config, place)).some(({ id, state }) => id === 3 && state),
+  );
   assert.equal(await fetchLaterTree(config, place, t.signal), undefined);
   for (const id of [1, 2]) ensemble.launch(id);
   await assertVersion(1, 1, 2, 3);
@@ -129,4 +137,18 @@ test("with certificates and passwords, only a server with both gets the converte
   assert.match(await text(socket), /403.*password/s);
   ensemble.launch(2);
   await assertVersion(2, 1, 2);
+});
+
+test("ZooKeeper's files are never passed over, neither by empty servers nor by a server that comes late", async (t) => {
+  const { ensemble, logs } = prepare(t, [1, 1, 1]);
+  for (const id of [2, 3]) rmSync(path.join(ensemble.dataDir(id), "version-2"), { recursive: true });
+  ensemble.launch(1);
+  await logs(1, /1 serves/);
+  for (const id of [2, 3]) ensemble.launch(id);
+  for (const id of [2, 3]) await logs(id, /only one of the two was restored[^]*belongs to no cluster yet/);
+  assert.doesNotMatch(ensemble.log(2) + ensemble.log(3), /has founded/);
+  await ensemble.kill(1);
+  await until("the others serve", async () => /Mode: /.test(await ensemble.word(2, "srvr")));
+  ensemble.launch(1);
+  await logs(1, /the other servers began without it/);
 });

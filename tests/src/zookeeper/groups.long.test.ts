@@ -75,7 +75,7 @@ test("a server with other weights is refused by the others and by its own data, 
     ensemble.configure(id, [1, 2, 3], id === 3 ? [...GROUPS, "weight.2=0"] : GROUPS);
     ensemble.launch(id);
   }
-  await logs(3, /1 belongs to another cluster/);
+  await logs(3, /1 would found a cluster with other members or settings/);
   await logs(1, /founding one needs all members: waiting for 3/);
   await ensemble.kill(3);
   rmSync(path.join(ensemble.dataDir(3), "quorate"), { recursive: true });
@@ -86,7 +86,7 @@ test("a server with other weights is refused by the others and by its own data, 
   await ensemble.kill(2);
   appendFileSync(path.join(ensemble.directory, "2.cfg"), "weight.2=9\n");
   ensemble.launch(2);
-  await logs(2, /has the data of an ensemble with different initial servers, groups or weights/);
+  await logs(2, /has the data of an ensemble with different groups or weights/);
 
   await ensemble.kill(2);
   rmSync(path.join(ensemble.dataDir(2), "quorate"), { recursive: true });

@@ -257,15 +257,13 @@ test("a server that waits to be added finds the members that replace those of it
   const first = await connectAdministrator(t, ensemble);
   // Ignore errors, because the server may stop before it replies.
   await reconfigure(first, { joining: `server.4=${ensemble.member(4)}`, leaving: "1,2,3" }).catch(() => {});
-  await until("server 5 has the new members", async () => {
-    return Object.keys(await membersAt(ensemble, 5)).join() === "4,5";
-  });
+  await lists(ensemble, 4, [4]);
   const second = await connectAdministrator(t, ensemble, 4);
   assert.equal((await reconfigure(second, { joining: `server.5=${ensemble.member(5)}` }))[0], 0);
   await holds(t, ensemble, 5, "/");
 });
 
-test("a server that was down while all were replaced waits to be added again", async (t) => {
+test("a server that was down while all were replaced can be added again", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
   await ensemble.start(...SETTINGS);
@@ -279,7 +277,8 @@ test("a server that was down while all were replaced waits to be added again", a
   await reconfigure(first, change).catch(() => {});
   for (const id of [1, 2]) await waitsToJoin(ensemble, id);
   ensemble.launch(3);
-  await waitsToJoin(ensemble, 3);
+  // No member is left that it knows, so it learns of its removal only when the ensemble dials it again.
+  await until("server 3 runs", async () => (await ensemble.word(3, "ruok")) === "imok");
   const second = await connectAdministrator(t, ensemble, 4);
   assert.equal((await reconfigure(second, { joining: `server.3=${ensemble.member(3)}` }))[0], 0);
   await holds(t, ensemble, 3, "/");

@@ -22,8 +22,9 @@ const WRITE_MS = 20;
 export class Operated extends Ensemble {
   /** Further lines of the files that {@link roll} writes. */
   settings: readonly string[] = [];
+  /** The nodes whose creation was acknowledged. */
+  readonly acknowledged: string[] = [];
   private readonly t: TestContext;
-  private readonly acknowledged: string[] = [];
   private isStopped = false;
 
   constructor(t: TestContext, size: number) {

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { test } from "node:test";
 
+import { copyDataDirectory } from "@quorate/testkit/cleanup";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
@@ -99,4 +100,23 @@ test("a server moves before the others are restarted, and all move at once", asy
     ensemble.launch(id);
   }
   await ensemble.keepsAll(THREE);
+});
+
+test("all servers serve again after their directories were put back from snapshots of different times", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  const snapshot = (id: number): string => `${ensemble.dataDir(id)}-snapshot`;
+  for (const id of THREE) {
+    await ensemble.kill(id);
+    copyDataDirectory(ensemble.dataDir(id), snapshot(id));
+    await ensemble.roll([id], THREE);
+    await ensemble.keepsAll([id]);
+  }
+  await ensemble.killAll();
+  for (const id of THREE) copyDataDirectory(snapshot(id), ensemble.dataDir(id));
+  ensemble.acknowledged.length = 0;
+  for (const id of THREE) ensemble.launch(id);
+  await ensemble.logs(3, /resumes from the disk of 3.*fencing tokens may repeat/);
+  for (const id of THREE) await ensemble.hasVoters(id, "1 2 3");
+  await ensemble.kill(3);
+  await ensemble.keepsAll([1, 2]);
 });

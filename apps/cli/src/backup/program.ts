@@ -1,4 +1,4 @@
-/** The command line of `quorate backup`, `restore` and `recover`. */
+/** The command line of `quorate backup`, `restore`, `recover` and `resume`. */
 
 import type { Command } from "commander";
 
@@ -55,6 +55,19 @@ Examples:
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
   addRecover(root, terminal, onEnd);
+  overHttp(
+    root.command("resume").description("go on from the latest disk, after all volumes were restored from snapshots"),
+  )
+    .addHelpText(
+      "after",
+      `
+Every voter must be running, with its restored disk and with --rejoin.
+Writes after the latest snapshot are lost, and revisions and fencing tokens may repeat.
+
+Examples:
+  quorate resume --endpoints 10.0.0.1:7500`,
+    )
+    .action(async (flags) => onEnd(await (await import("../members/commands.ts")).resume(flags, terminal)));
 }
 
 function addRecover(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {

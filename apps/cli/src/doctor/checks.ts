@@ -2,6 +2,7 @@
 
 import type { NodeReport } from "@quorate/server/client";
 
+import { ROLLED_BACK } from "../members/commands.ts";
 import { wrongClocks } from "../status/clocks.ts";
 import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import { rejectedBlocks, upgradesOf } from "../status/status.ts";
@@ -30,6 +31,8 @@ const PER_QUOTA = 3;
 const BASE_BYTES = 512 * 2 ** 20;
 /** A quota counts as nearly full once more than this fraction of it is used. */
 const NEARLY_FULL = 0.8;
+/** For this long after a cluster has resumed from rolled-back disks, `doctor` warns of what that means. */
+const RESUMED_MS = 24 * 3_600_000;
 
 export function diagnose(seen: Survey): readonly Diagnosis[] {
   const reports = seen.nodes.flatMap(({ report }) => report ?? []);
@@ -58,7 +61,9 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   }
   for (const { name, endpoint, report, reason } of nodes) {
     if (report === undefined) {
-      const remedy = `start it, with --rejoin if it has lost its disk; if it is lost for good, run quorate members remove ${name} and add a new member`;
+      const remedy = groups.some(({ able }) => able.includes(name))
+        ? "it runs, and follows the leader: check that its HTTP port can be reached from here"
+        : `start it, with --rejoin if it has lost its disk; if it is lost for good, run quorate members remove ${name} and add a new member`;
       findings.push({ problem: `${name} at ${endpoint} does not answer: ${reason}`, remedy });
       continue;
     }
@@ -87,6 +92,14 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
       remedy: remedyForOutage({ nodes, groups }, reports),
     });
   }
+  const resumedMs = Math.min(...reports.map(({ resumedAgoMs = Infinity }) => resumedAgoMs));
+  if (resumedMs < RESUMED_MS) {
+    const problem = `the cluster has resumed from rolled-back disks ${duration(resumedMs)} ago. ${ROLLED_BACK}`;
+    findings.push({
+      problem,
+      remedy: "restart the clients, and reset the highest token wherever you compare fencing tokens",
+    });
+  }
   const even = groups.find(({ voters }) => voters.length > 0 && voters.length % 2 === 0)?.voters.length;
   if (even !== undefined) {
     const problem = `${even} voters tolerate no more failures than ${even - 1}`;
@@ -99,6 +112,10 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
 function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   if (reports.length === nodes.length && reports.every(({ clusterId }) => clusterId === "")) {
     return "if the cluster is new, run quorate init on one of its members";
+  }
+  const heir = reports.find((report) => report.heir !== undefined)?.heir;
+  if (heir !== undefined) {
+    return `most disks were rolled back: quorate resume goes on from the latest, that of ${heir}. ${ROLLED_BACK}`;
   }
   const absent = reports.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
   const faulty = reports.filter(({ groups: own }) => own.some(({ fault }) => fault !== "")).map(({ name }) => name);
@@ -114,7 +131,7 @@ function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   const [best] = reports.filter(({ name }) => !unusable.includes(name)).toSorted((a, b) => entries(b) - entries(a));
   const recover = `stop all members, and run quorate recover on ${best?.name ?? "a member that has data"}`;
   return leaveNoMajority(absent)
-    ? `the disks of ${absent.join(", ")} are empty, outdated or damaged, so no majority is left: ${recover}`
+    ? `the disks of ${absent.join(", ")} are empty, outdated or damaged, so no majority is left: ${recover}. If all volumes were restored from snapshots, start every voter with --rejoin instead, and run quorate resume`
     : `the states of ${faulty.join(", ")} are unusable: start all members, and wait; if no member sends them a state, ${recover}`;
 }
 

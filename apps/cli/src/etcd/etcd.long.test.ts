@@ -6,7 +6,6 @@ import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { type EtcdOptions, presetsIn, readEtcdOptions, translate, type Translation } from "@quorate/etcd/compat";
-import { seedOf } from "@quorate/host";
 import { hasNodeData, saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
@@ -51,9 +50,8 @@ test("the settings of a member keep their meaning", async () => {
     watchProgressMs: "5000",
     autoCompactionRetention: "3600s",
     cluster: "infra0=10.0.1.10:2380,infra1=10.0.1.11:2380",
-    clusterToken: flags["clusterToken"],
+    clusterToken: "t",
   });
-  assert.match(String(flags["clusterToken"]), /^t@http-/);
 });
 
 test("a member keeps all history unless it is told otherwise, as in etcd", () => {
@@ -158,7 +156,7 @@ test("a founder remains one if its first start has failed, and the state is `exi
   const cluster = "--initial-cluster=a=http://h1:2380,b=http://h2:2380";
   const start = async (nodeId: string) => {
     const place = path.join(dataDir, nodeId);
-    const seed = seedOf(["a", "b"], "etcd-cluster");
+    const seed = "etcd-cluster";
     await (await DataDirectory.open({ path: path.join(place, "member"), seed, nodeId })).close();
     return translated("--name=a", "--data-dir", place, cluster, "--initial-cluster-state=existing");
   };

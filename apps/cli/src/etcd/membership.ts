@@ -1,10 +1,10 @@
 /**
- * Decides whether a member restarts, joins a cluster or founds a new one, based on its data directory and etcd's
- * `--initial-cluster` flags.
+ * Translates etcd's `--initial-cluster` flags: `new` becomes `--cluster`, and `existing` becomes `--join`. Whether an empty
+ * member then founds a cluster or joins one is for the admission process to decide.
  */
 
-import { type EtcdOptions, foundingToken, listOf, type Translation, usage } from "@quorate/etcd/compat";
-import { seedOf, givenName } from "@quorate/host";
+import { type EtcdOptions, foundingTerms, listOf, type Translation, usage } from "@quorate/etcd/compat";
+import { givenName, readOrigin } from "@quorate/host";
 import { formatAddress, formatUrl } from "@quorate/net";
 import { hasNodeData, type SavedCluster } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
@@ -13,6 +13,8 @@ import { DataDirectory } from "@quorate/storage";
 export interface Membership {
   /** The `quorate serve` settings that give the member's name and cluster. */
   readonly flags: Translation["flags"];
+  /** The founders' peer URLs, if the member may found a cluster whose ids are computed from them. */
+  readonly terms?: string;
   /** The cluster description that a founding member saves at its first start. */
   readonly founded?: SavedCluster;
 }
@@ -29,20 +31,16 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     const own = saved.founders.find((founder) => founder.name === stored);
     // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
-    return { flags: { name: stored, ...(own?.port === 0 && { cluster }) } };
+    const founders = saved.founders.map((founder) => ({ ...founder, isSecure: urls.advertised.isSecure }));
+    const terms = readOrigin(dataDir) === undefined ? foundingTerms(founders) : "";
+    return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, terms };
   }
   checkInitialCluster(translation);
   const cluster = urls.cluster.map((member) => ({ name: member.name, host: member.host, port: member.port }));
-  const names = cluster.map((founder) => founder.name);
-  const given = options.get("initial-cluster-token") ?? "etcd-cluster";
-  const usual = foundingToken(given, urls.cluster);
-  // Check whether this directory belongs to a founding member after all. A failed first start leaves the directory
-  // behind, and scripts that see it pass `--initial-cluster-state=existing` the next time. Try two forms of the cluster
-  // token, because `quorate serve` uses the token exactly as given.
-  const former = [usual, given].find((token) => {
-    return identity?.nodeId === name && identity.seed === seedOf(names, token);
-  });
-  const isJoining = stateOf(options) === "existing" && former === undefined;
+  // A founder's failed first start leaves its directory behind, and scripts that see it pass
+  // `--initial-cluster-state=existing` the next time. A member that has joined has a saved cluster instead.
+  const hasStarted = identity?.nodeId === name;
+  const isJoining = stateOf(options) === "existing" && !hasStarted;
   const others = cluster.filter((member) => member.name !== name);
   if (isJoining && others.length > 0) {
     return { flags: { name, join: others.map((other) => `http://${formatAddress(other)}`).join(",") } };
@@ -52,10 +50,14 @@ export async function membershipOf(translation: Translation, options: EtcdOption
       `${dataDir} has no data, and --initial-cluster lists no other member to join: check --data-dir, or create an empty cluster with --initial-cluster-state new`,
     );
   }
-  const clusterToken = former ?? usual;
+  const clusterToken = hasStarted ? identity.seed : tokenOf(options);
   const members = { founders: cluster, members: cluster };
   const founded = { clusterToken, ...members, services: ["etcd"], consensus: new Map() };
-  return { flags: { name, cluster: listOf(cluster), clusterToken }, founded };
+  return { flags: { name, cluster: listOf(cluster), clusterToken }, terms: foundingTerms(urls.cluster), founded };
+}
+
+export function tokenOf(options: EtcdOptions): string {
+  return options.get("initial-cluster-token") || "etcd-cluster";
 }
 
 function stateOf(options: EtcdOptions): string {

@@ -20,7 +20,11 @@ const RESTORED_LOG = "0000000000000000-0000000000000000.wal";
  * or completed.
  * @throws as {@link restore}.
  */
-export async function convertRestored({ root, logDir }: Translation, terminal: Terminal): Promise<void> {
+export async function convertRestored(
+  { root, logDir }: Translation,
+  clusterToken: string,
+  terminal: Terminal,
+): Promise<void> {
   const member = path.join(root, "member");
   const [converted, original] = [`${member}.converted`, `${member}.original`];
   const remove = (directory: string): void => fs.rmSync(directory, { recursive: true, force: true });
@@ -40,7 +44,7 @@ export async function convertRestored({ root, logDir }: Translation, terminal: T
       fs.symlinkSync(path.resolve(logDir), wal, "junction");
     }
     const progress = progressOn(terminal);
-    await restore({ ...restored, dataDir: converted, clusterToken: undefined, bumpRevision: 0, progress });
+    await restore({ ...restored, dataDir: converted, clusterToken, bumpRevision: 0, progress });
     move(member, original);
     terminal.warn(`quorate: converted the snapshot that was restored in ${member}`);
   }

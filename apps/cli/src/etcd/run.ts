@@ -26,7 +26,7 @@ import { certificatesOf } from "./certificates.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
 import { logAsTerminal, openLog } from "./log.ts";
 import { memberSettings } from "./member-settings.ts";
-import { membershipOf } from "./membership.ts";
+import { membershipOf, tokenOf } from "./membership.ts";
 import { convertRestored } from "./restored-directory.ts";
 
 /** @throws ServerError for unknown flags, and as {@link serveWith}. */
@@ -74,11 +74,11 @@ async function runMember(options: EtcdOptions, translation: Translation, logger:
   const terminal = logAsTerminal(logger);
   const { dataDir } = translation;
   const certificates = await certificatesOf(options, translation);
-  await convertRestored(translation, terminal);
+  await convertRestored(translation, tokenOf(options), terminal);
   const isForced = options.isOn("force-new-cluster");
   if (isForced) await forceNewCluster(translation, certificates.readPeers().dialling, terminal);
-  const { flags, founded } = await membershipOf(translation, options);
-  const read = (): CompleteSettings => memberSettings(translation, certificates, flags);
+  const { flags, terms, founded } = await membershipOf(translation, options);
+  const read = (): CompleteSettings => ({ ...memberSettings(translation, certificates, flags), terms });
   logger.level = read().logLevel;
   for (const note of options.notes) logger.warn(note);
   if (path.basename(dataDir) !== "member") {
@@ -88,6 +88,8 @@ async function runMember(options: EtcdOptions, translation: Translation, logger:
   }
   return serveWith(read, terminal, {
     logger,
+    // etcd's own units need not restart it, because it goes on by itself after its volume was restored.
+    restarts: true,
     onServing: () => {
       if (founded !== undefined) saveCluster(dataDir, founded);
       recordFlag(dataDir, isForced);

@@ -1,4 +1,4 @@
-/** `quorate members add | promote | step-down | remove | update`: changes the members of a cluster. */
+/** `quorate members add | promote | step-down | remove | update`, which change the members of a cluster, and `quorate resume`. */
 
 import { parseAddress } from "@quorate/net";
 import { HTTP, PEER, ServerError } from "@quorate/server/settings";
@@ -20,6 +20,9 @@ interface Member {
   /** The member's peer address, as `HOST:PEERPORT`. */
   readonly peer: string;
 }
+
+/** What it means that a cluster resumes from disks that were rolled back. */
+export const ROLLED_BACK = "Acknowledged writes may be lost, and fencing tokens may repeat";
 
 const steppedDownSchema = v.object({ leaders: v.record(v.string(), v.string()) });
 const changedSchema = v.object({ members: v.array(v.object({ name: v.string(), peer: v.string() })) });
@@ -103,6 +106,20 @@ export async function update(
   checkAddress(address);
   const members = await change(flags, "/members/update", { name, address });
   return print(flags, terminal, members, [`the address of ${name} is now ${address}`]);
+}
+
+/**
+ * Lets a cluster go on from its latest disk, after most of its disks were rolled back.
+ * @throws CliError as {@link add}.
+ */
+export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
+  const { heir } = await ask(flags, "/members/resume", {}, v.object({ heir: v.string() }));
+  const lines = [
+    `The cluster resumes from the disk of ${heir}. The other members exit with status 75, and rejoin when they are started again.`,
+    `${ROLLED_BACK}: restart the clients.`,
+  ];
+  terminal.write(`${flags.json === true ? JSON.stringify({ heir }) : lines.join("\n")}\n`);
+  return EXIT.fine;
 }
 
 async function change(flags: ClusterFlags, path: string, body: object): Promise<readonly Member[]> {

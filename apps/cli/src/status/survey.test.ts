@@ -27,7 +27,6 @@ function answered(name: string, group: Partial<GroupReport>, node: Partial<NodeR
     members: [],
     gossip: {},
     peers: {},
-    met: [],
     stats: {},
     counters: {},
     groups: [
@@ -156,4 +155,11 @@ test("a node without a replicated service is in the table", () => {
   assert.match(statusText({ nodes, groups: [] }, painter(false)), /^n1 +1 +ok( +-){6} +1 min 1 s/m);
   assert.equal(works({ nodes, groups: [] }), true);
   assert.equal(works({ nodes: [...nodes, silent], groups: [] }), false);
+});
+
+test("a voter that gives no status counts for the quorum if the leader says that it follows", () => {
+  const spareWith = (followers: readonly string[]) => {
+    return groupsOf([answered("n1", { role: "leader", followers }), answered("n2", {}), silent])[0]!.spare;
+  };
+  assert.deepEqual([spareWith(["n2"]), spareWith(["n2", "n3"])], [0, 1]);
 });

@@ -3,12 +3,14 @@
  * may be outdated.
  */
 
-import type { ClientTls } from "@quorate/calls";
 import {
   fetchMembers,
   fetchStatus,
+  fetchStatuses,
   type GroupReport,
   type NodeReport,
+  PATIENT_MS,
+  type RequestOptions,
   type StatusResult,
 } from "@quorate/server/client";
 
@@ -37,7 +39,10 @@ export interface GroupSurvey {
   readonly leader: string | undefined;
   readonly term: number;
   readonly voters: readonly string[];
-  /** The voters that count towards a quorum now: they answer, serve this group, and are the current leader or follow it. */
+  /**
+   * The voters that count towards a quorum now: they serve this group, and are the current leader or follow it.
+   * For one that gives no status, the leader's word counts.
+   */
   readonly able: readonly string[];
   /** Whether the group can commit. */
   readonly quorum: boolean;
@@ -52,7 +57,11 @@ const TIMEOUT_MS = 1500;
  * @throws CliError if no node answers.
  */
 export async function survey({ endpoints, given, tls }: Endpoints): Promise<Survey> {
-  const seeds = await fetchAll(endpoints, tls);
+  const options = { timeoutMs: TIMEOUT_MS, tls };
+  let seeds = await fetchAll(endpoints, options);
+  // Without any answer, nobody can say who is running.
+  if (seeds.every(({ result }) => result.type === "noAnswer"))
+    seeds = await fetchAll(endpoints, { tls, timeoutMs: PATIENT_MS });
   const reports = seeds.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   if (reports.length === 0) throw unreachable(seeds);
   // Sort the reports by their number of committed entries. The most up-to-date node then comes last, so the addresses
@@ -64,10 +73,12 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
       .map((member) => [member.name, member.http]),
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
-  const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
+  const left = [...members].filter(([name]) => !answered.has(name)).map(([name, http]) => ({ name, http }));
   const relay = seeds.find(mustRelay)?.endpoint;
   const more =
-    relay === undefined ? await fetchAll(left, tls) : await fetchMembers(relay, { timeoutMs: TIMEOUT_MS, tls });
+    relay === undefined
+      ? (await fetchStatuses(left, reports, options)).map((result, at) => ({ endpoint: left[at]!.http, result }))
+      : await fetchMembers(relay, options);
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
@@ -118,8 +129,8 @@ interface Asked {
   readonly result: StatusResult;
 }
 
-async function fetchAll(endpoints: readonly string[], tls: ClientTls | undefined): Promise<readonly Asked[]> {
-  const results = endpoints.map((endpoint) => fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }));
+async function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly Asked[]> {
+  const results = endpoints.map((endpoint) => fetchStatus(endpoint, options));
   const all = await Promise.all(results);
   return endpoints.map((endpoint, at) => ({ endpoint, result: all[at]! }));
 }
@@ -171,6 +182,8 @@ function groupSurvey(name: string, views: readonly { report: NodeReport; group: 
       return leader !== undefined && group.reason === "" && follows && voters.includes(report.name);
     })
     .map(({ report }) => report.name);
+  const isSilent = (member: string): boolean => !views.some(({ report }) => report.name === member);
+  able.push(...(newest?.group.followers ?? []).filter((member) => voters.includes(member) && isSilent(member)));
   const needed = Math.floor(voters.length / 2) + 1;
   const quorum = leader !== undefined && able.length >= needed;
   return { name, leader, term, voters, able, quorum, spare: Math.max(0, able.length - needed) };

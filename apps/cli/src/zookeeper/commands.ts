@@ -7,11 +7,13 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { isError, MalformedInput } from "@quorate/kernel";
+import { readSavedCluster } from "@quorate/server";
 import {
   convertBack,
-  foundingPlace,
   hexOf,
   jvmOptions,
+  nodeDirectory,
+  placeOf,
   readDataDirectory,
   readZooConfig,
   rehearse,
@@ -23,7 +25,7 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { findInherited } from "../locks/inherited.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { settingsReader } from "./node-settings.ts";
-import { finalPlace, ZooKeeperProcess } from "./run.ts";
+import { tokenOf, ZooKeeperProcess } from "./run.ts";
 
 export interface AdminFlags {
   readonly admin: string;
@@ -59,8 +61,8 @@ export function rehearseConversion(
     if (copy === undefined && logDir !== undefined) throw new ZooConfigError("--log-dir needs the copy of dataDir too");
     const config = readZooConfig(file, optionsOf(file, properties), directories);
     for (const note of config.notes) terminal.warn(`${file}: ${note}`);
-    const place = foundingPlace(config);
-    const settings = settingsReader(place, config, () => config, { onServers: () => {}, onFatal: () => {} })();
+    const place = { ...placeOf(config), clusterToken: tokenOf() };
+    const settings = settingsReader(place, config, () => config, { onFatal: () => {} })();
     const quotaBytes = Number(Reflect.get(settings.ofService.get("zookeeper")!, "zookeeperBytes"));
     const result = await rehearse(config, place, quotaBytes, (text) => terminal.warn(`quorate: ${text}`));
     const rows = {
@@ -90,9 +92,10 @@ function optionsOf(file: string, properties: readonly string[]): readonly string
 export function convertDirectory(file: string, terminal: Terminal): Promise<ExitStatus> {
   return withUsageErrors(async () => {
     const config = readZooConfig(file, jvmOptions(file, process.env));
-    const place = finalPlace(config);
-    if (place === undefined) throw new ZooConfigError(`${config.dataLogDir} contains no Quorate data`);
-    const snapshot = await convertBack(config, place.dataDir);
+    const dataDir = nodeDirectory(config);
+    if (readSavedCluster(dataDir) === undefined)
+      throw new ZooConfigError(`${config.dataLogDir} contains no Quorate data`);
+    const snapshot = await convertBack(config, dataDir);
     terminal.write(
       `${snapshot}: start ZooKeeper; if the name of this file differs between the servers, first replace the other servers' files with the last leader's\n`,
     );

@@ -1,6 +1,6 @@
 /**
- * Builds a node's settings from a `zoo.cfg` and a `ServerPlacement`. The placement says which ensemble the server
- * belongs to and under which name, so it replaces `--cluster` and `--join`.
+ * Builds a node's settings from a `zoo.cfg` and a `ServerPlacement`. The placement has the server's name and
+ * the members, so it replaces `--name` and `--cluster`.
  */
 
 import { RenewableTls } from "@quorate/net";
@@ -8,7 +8,9 @@ import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { asidePrefix, type FromZooConfig, type ServerPlacement, translate, type ZooConfig } from "@quorate/zookeeper";
 
-export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
+export type Place = ServerPlacement & Pick<CompleteSettings, "clusterToken" | "isJoiner">;
+
+export type Hooks = Pick<FromZooConfig, "onFatal">;
 
 /**
  * Returns a function that provides the settings for one start of the node. Later calls of that function reload the key
@@ -17,12 +19,13 @@ export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
  * @param read - Reads the `zoo.cfg` again.
  */
 export function settingsReader(
-  place: ServerPlacement,
+  place: Place,
   zooConfig: ZooConfig,
   read: () => ZooConfig,
   hooks: Hooks,
 ): () => CompleteSettings {
-  const { name, dataDir, clusterToken, founders, members: cluster, source } = place;
+  const { members: cluster, ...placed } = place;
+  const { dataDir } = place;
   const lines = new Map(zooConfig.servers.map((server) => [server.id, server]));
   const { flags, presets, listeners, compared, addressOf } = translate(zooConfig, lines);
   refuseIncomplete(dataDir);
@@ -34,19 +37,13 @@ export function settingsReader(
   const fromFile: FromZooConfig = { zooConfig, lines, clientTls, ...hooks };
   const settings: CompleteSettings = {
     ...given,
-    name,
-    dataDir,
+    ...placed,
     oldDataPrefix: asidePrefix(dataDir),
-    clusterToken,
-    // A server that has found its ensemble can only join it.
-    isJoiner: source?.hasLog === true,
     // With groups and weights, the voters are fixed, so a founder that is missing now could never be entered later.
     founding: zooConfig.groups === undefined ? "majority" : "all",
-    founders,
     cluster,
-    removed: source?.removed,
-    // With ZooKeeper's groups and weights the set of voters is fixed, so a server cannot rejoin with a new disk.
-    rejoin: zooConfig.groups === undefined,
+    // With ZooKeeper's groups and weights the set of voters is fixed, so only an observer can rejoin with a new disk.
+    rejoin: zooConfig.groups === undefined || lines.get(zooConfig.id)?.isObserver === true,
     host: listeners.peer[0]?.host ?? given.host,
     compared,
     addressOf,

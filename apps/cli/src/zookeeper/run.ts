@@ -1,8 +1,8 @@
 /**
  * Runs a Quorate node from a `zoo.cfg`.
  *
- * As in ZooKeeper, the process keeps running if its server is removed or has lost its data. The server then looks for a
- * new placement (its member name and the ensemble that it belongs to), and restarts within the same process.
+ * As in ZooKeeper, the process keeps running if its server is removed or has lost its data. The node then starts again
+ * within the same process, with an empty directory, and its admission process finds the ensemble.
  */
 
 import { rmSync } from "node:fs";
@@ -10,56 +10,48 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
-import { HostError } from "@quorate/host";
+import { HostError, readPage } from "@quorate/host";
 import { ListenError } from "@quorate/net";
-import { forgetCluster, readSavedCluster, saveCluster } from "@quorate/server";
-import { reasonOf, ServerError } from "@quorate/server/settings";
-import { StorageError } from "@quorate/storage";
+import { readSavedCluster, saveCluster } from "@quorate/server";
+import { nodeTable, reasonOf, resolveSettings, ServerError } from "@quorate/server/settings";
+import { DataDirectory } from "@quorate/storage";
 import {
   adoptTree,
+  checkGroups,
   convert,
   type FetchedTree,
   fetchLaterTree,
+  FIXED_GROUPS,
   hexOf,
   INITIALIZE,
   markConverted,
+  mayBeginEmpty,
+  memberName,
   mendConverted,
-  otherEnsemble,
-  type ServerPlacement,
-  parseToken,
-  queryPlace,
-  type Retained,
-  savedPlace,
+  nameAfter,
+  nodeDirectory,
+  parseState,
+  placeOf,
+  queryBeginnings,
   setAside,
+  stateIn,
   unconvertedFiles,
   type ZooConfig,
+  ZooConfigError,
 } from "@quorate/zookeeper";
 
 import { ParentChannel } from "../ipc.ts";
 import { runNode } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { type Hooks, settingsReader } from "./node-settings.ts";
+import { type Hooks, type Place, settingsReader } from "./node-settings.ts";
 
-/** Interval between attempts of a server to join an ensemble, in milliseconds. */
+/** The pause before the node starts again, in milliseconds. */
 const REJOIN_MS = 500;
 /** Interval between attempts to open a port. */
 const BIND_MS = 1000;
-/**
- * How often a server without a leader asks the other servers whether it still belongs to their ensemble under its
- * current name.
- */
-const WATCH_MS = 5000;
-/**
- * Replaces `WATCH_MS` during a conversion from ZooKeeper. It is shorter, because the clients' sessions are running out.
- */
-const CONVERSION_WATCH_MS = 500;
+/** How often a server that has converted ZooKeeper's data asks for the others' states, until it has a leader. */
+const WATCH_MS = 500;
 const REMEDY = "delete it and start again while the other servers run";
-
-/**
- * Signals that this server has assumed the wrong ensemble or member name, for example because the other servers have a
- * leader in a different ensemble.
- */
-class Outvoted extends Error {}
 
 /** Signals that this server has fetched a later state of ZooKeeper's data than its own, and should begin with that. */
 class Overtaken extends Error {
@@ -71,13 +63,10 @@ class Overtaken extends Error {
   }
 }
 
-/**
- * Returns the server's placement (its ensemble and member name), which it saved when it first had a leader. Returns
- * undefined if none was saved.
- * @throws ZooConfigError or ServerError if the saved data is unusable.
- */
-export function finalPlace(config: ZooConfig): ServerPlacement | undefined {
-  return savedPlace(config, (dataDir) => readSavedCluster(dataDir, REMEDY));
+/** Returns the cluster token. `zoo.cfg` has no key for it, so it can only come from the environment. */
+export function tokenOf(): string {
+  return resolveSettings({ clusterToken: nodeTable.clusterToken }, { flags: {}, environment: process.env }).values
+    .clusterToken;
 }
 
 export class ZooKeeperProcess {
@@ -85,9 +74,8 @@ export class ZooKeeperProcess {
   private readonly config: ZooConfig;
   private readonly terminal: Terminal;
   private readonly signal: AbortSignal;
-  private retained: Retained | undefined;
-  /** The servers that `/zookeeper/config` currently lists. */
-  private servers: Retained["servers"] = [];
+  /** The name with which the server waits to be added again, after the ensemble has removed it. */
+  private nextName: string | undefined;
   private failedBinds = 0;
   /** The last message of {@link report}. */
   private reported = "";
@@ -111,53 +99,61 @@ export class ZooKeeperProcess {
     const { config, terminal, signal } = this;
     for (const note of config.notes) terminal.warn(`${config.file}: ${note}`);
     for (const file of mendConverted(config)) terminal.warn(`quorate: ${file} was damaged, and has been written again`);
-    for (let place; (place = await this.findPlace()) !== undefined;) {
+    for (; !signal.aborted; await pause(REJOIN_MS, { signal })) {
+      const place = await this.withData(await this.readPlace());
       try {
         return await this.runAt(place);
       } catch (error) {
         if (error instanceof ListenError && ++this.failedBinds < config.bindAttempts) {
           terminal.warn(`quorate: ${error.message}; the server tries again`);
-          await pause(BIND_MS, { signal });
-          continue;
-        }
-        if (error instanceof Overtaken) await this.adopt(place, error);
+          await pause(BIND_MS - REJOIN_MS, { signal });
+        } else if (error instanceof Overtaken) await this.adopt(place, error);
         else this.leave(place, error);
       }
-      this.retained = { servers: this.servers, source: place.source };
-      await pause(REJOIN_MS, { signal });
     }
+  }
+
+  /** Combines `zoo.cfg` with what the node's directory says about the server. */
+  private async readPlace(): Promise<Place> {
+    const { config, nextName } = this;
+    const dataDir = nodeDirectory(config);
+    const saved = readSavedCluster(dataDir, REMEDY);
+    const [newer] = unconvertedFiles(config);
+    if (saved !== undefined && newer !== undefined) {
+      throw new ZooConfigError(
+        `both Quorate (${dataDir}) and ZooKeeper (version-2/${newer}) have data that the other lacks: move one of the directories away`,
+      );
+    }
+    const identity = await DataDirectory.identityOf(dataDir);
+    const savedName = memberName(config.id, saved?.members.map(({ name }) => name) ?? []);
+    const place = placeOf(config, identity?.nodeId ?? savedName ?? nextName, saved);
+    const mayFound = saved !== undefined || newer !== undefined || mayBeginEmpty(config);
+    if (!mayFound)
+      this.report(`without the file ${INITIALIZE}, this server founds no ensemble, since db.autocreate is false`);
+    return { ...place, clusterToken: saved?.clusterToken ?? tokenOf(), founders: mayFound ? place.founders : [] };
   }
 
   /**
-   * Waits until the server knows which ensemble it belongs to, and under which name. Resolves to undefined if `signal`
-   * aborts first.
+   * Converts ZooKeeper's files, if there are any. A server that comes too late to found the ensemble with them begins empty
+   * instead, and gets the tree from the leader.
    */
-  private async findPlace(): Promise<ServerPlacement | undefined> {
-    const { config, retained, signal } = this;
-    const saved = finalPlace(config);
-    for (; !signal.aborted; await pause(REJOIN_MS, { signal })) {
-      if (saved !== undefined && retained === undefined) return saved;
-      const found = await queryPlace(config, retained);
-      if (saved !== undefined) {
-        // Ask whether the other servers list this server as removed. Normally a peer would report the removal, but
-        // peers that were removed at the same time as this server cannot.
-        if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true) return saved;
-        forgetCluster(saved.dataDir);
-      }
-      if (!("waitingFor" in found)) return this.withData(found);
-      this.report(`waiting for ${found.waitingFor}`);
-    }
-    return undefined;
+  private async withData(place: Place): Promise<Place> {
+    const { config } = this;
+    const { name, dataDir, founders } = place;
+    if (unconvertedFiles(config).length === 0) return place;
+    const own = stateIn(dataDir);
+    const led = (await queryBeginnings(config, place)).find(({ hasLeader }) => hasLeader);
+    if (led !== undefined && led.state === undefined) throw beganWithout(config);
+    const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
+    if (isLate && own !== undefined)
+      this.report(`the others have begun with another state, and this server's is now in ${setAside(dataDir)}`);
+    const hasJoined = own === undefined && readPage(dataDir)?.charter !== undefined;
+    if (isLate || hasJoined || !founders.some((founder) => founder.name === name)) return { ...place, isJoiner: true };
+    this.report(`this server begins with ${describeState(await convert(config, place, (text) => this.report(text)))}`);
+    return place;
   }
 
-  private async withData(place: ServerPlacement): Promise<ServerPlacement> {
-    if (place.source !== undefined || unconvertedFiles(this.config).length === 0) return place;
-    const converted = await convert(this.config, place, (text) => this.report(text));
-    this.report(`this server begins with ${describeState(parseToken(converted.clusterToken)!.state)}`);
-    return converted;
-  }
-
-  private async adopt(place: ServerPlacement, { message, fetched }: Overtaken): Promise<void> {
+  private async adopt(place: Place, { message, fetched }: Overtaken): Promise<void> {
     const isAdopted = await adoptTree(this.config, place, fetched);
     this.report(
       `${message}, ${isAdopted ? "and this server has copied it" : "but this server must choose again, because one of the two has changed meanwhile"}`,
@@ -170,26 +166,23 @@ export class ZooKeeperProcess {
     this.reported = text;
   }
 
-  private async runAt(place: ServerPlacement): Promise<void> {
+  private async runAt(place: Place): Promise<void> {
     const { config, terminal, signal } = this;
     if (signal.aborted) return;
     const failed = new AbortController();
     const hasLeader = new AbortController();
-    const hooks: Hooks = { onServers: (latest) => (this.servers = latest), onFatal: (error) => failed.abort(error) };
+    const hooks: Hooks = { onFatal: (error) => failed.abort(error) };
     const read = settingsReader(place, config, this.read, hooks);
     const onLeader = (): void => {
       if (hasLeader.signal.aborted) return;
       hasLeader.abort();
-      if (place.isSaved) return;
-      saveCluster(place.dataDir, {
-        ...place,
-        services: ["zookeeper"],
-        consensus: new Map([["zookeeper", config.engine]]),
-      });
-      markConverted(config);
-      rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
+      try {
+        this.settle(place);
+      } catch (error) {
+        failed.abort(error);
+      }
     };
-    void this.watch(place, hasLeader.signal, hooks);
+    if (unconvertedFiles(config).length > 0 && place.isJoiner !== true) void this.watch(place, hasLeader.signal, hooks);
     const parent = new ParentChannel();
     try {
       await runNode(read, parent, terminal, { signal: AbortSignal.any([signal, failed.signal]), onLeader });
@@ -201,86 +194,71 @@ export class ZooKeeperProcess {
   }
 
   /**
-   * Until the server has a leader, keeps asking the other servers whether it has assumed the right ensemble and member
-   * name.
-   *
-   * Without this check, a wrong assumption would leave the server waiting for a leader forever. That happens if it is
-   * one of a minority of founders that accept only each other, or if its peers now have new names or belong to another
-   * ensemble. During a conversion from ZooKeeper, it also happens if its peers have converted another state.
+   * Records that the server has a leader. From then on, ZooKeeper's files are out of date.
+   * @throws ZooConfigError if the server has joined an ensemble that does not fit those files or its `zoo.cfg`.
    */
-  private async watch(place: ServerPlacement, signal: AbortSignal, { onFatal }: Hooks): Promise<void> {
-    const identityOf = ({ clusterToken, founders }: ServerPlacement) => [
-      clusterToken,
-      founders.map(({ name }) => name).toSorted(),
-    ];
+  private settle(place: Place): void {
+    const { config } = this;
+    const { dataDir } = place;
+    if (readSavedCluster(dataDir, REMEDY) !== undefined) return;
+    checkGroups(place);
+    const isConverted = parseState(readPage(dataDir)?.charter?.origin.state) !== undefined;
+    if (!isConverted && unconvertedFiles(config).length > 0) throw beganWithout(config);
+    markConverted(config);
+    const founders = place.founders.length > 0 ? place.founders : placeOf(config).founders;
+    saveCluster(dataDir, {
+      ...place,
+      founders,
+      services: ["zookeeper"],
+      consensus: new Map([["zookeeper", config.engine]]),
+    });
+    rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
+  }
+
+  /** Until a server with converted data has a leader, looks whether it should begin with another server's data instead. */
+  private async watch(place: Place, signal: AbortSignal, { onFatal }: Hooks): Promise<void> {
     const hasEnded = (): boolean => signal.aborted;
-    const converts = place.source === undefined && unconvertedFiles(this.config).length > 0;
-    const wait = () => pause(converts ? CONVERSION_WATCH_MS : WATCH_MS, { signal });
-    for (await wait(); !hasEnded(); await wait()) {
-      const found = await queryPlace(this.config).catch(() => undefined);
-      if (found === undefined || "waitingFor" in found || hasEnded()) continue;
-      if (converts && found.source === undefined) {
-        const fetched = await fetchLaterTree(this.config, place, signal).catch((error: unknown) => {
-          if (!hasEnded()) this.report(`a later state of ZooKeeper's data cannot be copied yet: ${reasonOf(error)}`);
-        });
-        if (fetched !== undefined && !hasEnded()) return onFatal(new Overtaken(fetched));
-        continue;
+    const own = stateIn(place.dataDir);
+    for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
+      const led = (await queryBeginnings(this.config, place)).find(({ hasLeader }) => hasLeader);
+      if (led !== undefined && !isDeepStrictEqual(led.state, own) && !hasEnded()) {
+        return onFatal(
+          new ServerError({ code: "passing", reason: `server ${led.id} has a leader, and another state` }),
+        );
       }
-      const { hasLeader = false, removed = [] } = found.source ?? {};
-      if (isDeepStrictEqual(identityOf(found), identityOf(place))) {
-        // A server that has already had a leader (`isSaved`) learns from its log when other servers are removed. It
-        // therefore checks only for its own removal.
-        const names = place.isSaved ? [place.name] : place.members.map(({ name }) => name);
-        const gone = names.find((name) => removed.includes(name));
-        if (gone !== undefined) onFatal(new Outvoted(`server ${gone} was removed`));
-      } else if (hasLeader && !place.isSaved) {
-        onFatal(new Outvoted("the other servers belong to a different ensemble"));
-      }
+      if (led !== undefined) continue;
+      const fetched = await fetchLaterTree(this.config, place, signal).catch((error: unknown) => {
+        if (!hasEnded()) this.report(`a later state of ZooKeeper's data cannot be copied yet: ${reasonOf(error)}`);
+      });
+      if (fetched !== undefined && !hasEnded()) return onFatal(new Overtaken(fetched));
     }
   }
 
   /**
-   * After an error, gives up the ensemble and member name that the server has assumed, so that it can look for the
-   * right ones.
-   * @throws the same error if the server must stop instead.
+   * Prepares the node's next start after an error.
+   * @throws the same error, or one in ZooKeeper's terms, if the server must stop instead.
    */
-  private leave(place: ServerPlacement, error: unknown): void {
-    const { isSaved, source, dataDir } = place;
-    const cause = error instanceof ServerError ? (error.cause ?? error) : error;
-    const refusal = cause instanceof HostError && cause.data.code === "refused" ? cause.data : undefined;
-    let outcome = "the server looks for its ensemble again";
-    if (error instanceof ServerError && error.data.code === "removed") forgetCluster(dataDir);
-    else if (error instanceof ServerError && error.data.code === "passing") {
-      outcome = "the server starts again";
-    } else if (isDataLost(cause) || (isOfOtherEnsemble(error) && this.isOutdated(place))) {
-      outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
-    } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);
-    else if (!(error instanceof Outvoted)) {
-      // If the server could not reach an established member at startup, it had to guess its ensemble and name, and the
-      // guess may be wrong.
-      const isMisplaced = !isSaved && source?.hasLog !== true;
-      if (refusal === undefined || !isMisplaced) throw error;
+  private leave({ name, dataDir }: Place, error: unknown): void {
+    const code = error instanceof ServerError ? error.data.code : undefined;
+    const cause = error instanceof ServerError ? error.cause : error;
+    if (cause instanceof HostError && cause.data.code === "lostData" && this.config.groups !== undefined) {
+      throw new ZooConfigError(`server ${this.config.id} has lost its data, and ${FIXED_GROUPS}`);
     }
-    this.terminal.warn(`quorate: ${reasonOf(error)}; ${outcome}`);
+    if (code === "passing") return this.terminal.warn(`quorate: ${reasonOf(error)}; the server starts again`);
+    if (code !== "removed") throw error;
+    this.nextName = nameAfter(name);
+    this.terminal.warn(
+      `quorate: server ${name} was removed, and waits to be added again; its directory is now ${setAside(dataDir)}`,
+    );
   }
+}
 
-  /** Whether the data directory can only be left over from an unfinished attempt to found an ensemble. */
-  private isOutdated({ isSaved, source }: ServerPlacement): boolean {
-    return !isSaved && (source?.hasLog === true || unconvertedFiles(this.config).length > 0);
-  }
+function beganWithout({ dataDir }: ZooConfig): ZooConfigError {
+  return new ZooConfigError(
+    `${dataDir} has data of ZooKeeper, but the other servers began without it: move version-2 away to join them, or stop them and replace their data by a copy of it`,
+  );
 }
 
 function describeState({ zxid, hash }: FetchedTree["state"]): string {
   return `ZooKeeper's data up to zxid ${hexOf(zxid)} (hash ${hash})`;
-}
-
-function isDataLost(error: unknown): boolean {
-  if (!(error instanceof HostError)) return false;
-  const { data } = error;
-  return data.code === "directoryRejected" || data.code === "lostData";
-}
-
-function isOfOtherEnsemble(error: unknown): boolean {
-  if (!(error instanceof StorageError) || error.fault.code !== "identityMismatch") return false;
-  return error.fault.found.seed !== error.fault.expected.seed;
 }

@@ -15,6 +15,7 @@ import * as v from "valibot";
 import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
 import { type KnownMember, knownMembersSchema } from "../members/known-members.ts";
+import { nodeTable } from "../settings/table.ts";
 import { type BackupStream, damaged, FORMAT, FRAME, hasTitle, streamOf } from "./frames.ts";
 
 const engine = v.pipe(
@@ -168,7 +169,7 @@ function backupOf({ name, groupId, engines }: Service, { id, machine }: Imported
   async function* groups() {
     yield firstState(groupId, { name, machine }, engines[0]!);
   }
-  const origin = { release: name, node: name, clusterId: "", clusterToken: name };
+  const origin = { release: name, node: name, clusterId: "", clusterToken: nodeTable.clusterToken.fallback! };
   const services = [...new Set([name, ...USUAL_SERVICES])];
   const cluster = { id, created: created.toISOString(), ...origin, services, accessFlags: [] };
   return { cluster, groups: groups() };

@@ -47,7 +47,9 @@ test("a restored and then recovered node keeps the key spaces and access flags o
 test("recover leaves a directory with only an Ethereum chain as it is", async (t) => {
   const node = { name: "n1", dataDir: temporaryDirectory(t) };
   // Recovery does not decode the records of a process that is not a replicated group, so any content will do.
-  await writeMember({ ...node, founders: ["n1"], seed: "t" }, [emptyGroup(ETHEREUM, "")]);
+  await writeMember({ ...node, founders: ["n1"], seed: "t", origin: { state: "first", replaces: [] } }, [
+    emptyGroup(ETHEREUM, ""),
+  ]);
   const before = fs.readdirSync(node.dataDir);
   await assert.rejects(
     recover({ ...node, address: undefined, bumpRevision: 0 }, () => true),

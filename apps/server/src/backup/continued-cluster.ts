@@ -3,11 +3,12 @@
  * from the disk of the last surviving member.
  */
 
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
-import { seedOf, memberAddress, readSurvivor, recoveredToken, type Survivor, writeMember } from "@quorate/host";
+import { memberAddress, readOrigin, readSurvivor, type Survivor, writeMember } from "@quorate/host";
 import type { Member } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -42,7 +43,7 @@ export interface RestoreOptions {
   readonly name: string;
   /** The initial members of the new cluster. Every member must restore the same backup with the same member list. */
   readonly founders: readonly Member[];
-  /** The first part of the new cluster's token, which always ends with the backup's id. Default: the old token. */
+  /** The new cluster's token. Default: that of the backup's cluster. */
   readonly clusterToken: string | undefined;
   /**
    * Amount to add to the revision of each etcd key space, which is then compacted. 0 leaves the key spaces unchanged.
@@ -85,23 +86,25 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const fresh = freshDirectory(dataDir);
   const copy = receivedFile(dataDir);
   const source = typeof file === "string" ? file : { ...file, bytes: copying(file.bytes, copy) };
-  const { checked, keySpaces, clusterToken } = await planRestore({ ...options, file: source }, check).catch(
-    (error: unknown) => {
-      fs.rmSync(copy, { force: true });
-      fs.rmdirSync(fresh);
-      if (isNew) fs.rmdirSync(dataDir);
-      throw error;
-    },
-  );
+  const { checked, keySpaces } = await planRestore({ ...options, file: source }, check).catch((error: unknown) => {
+    fs.rmSync(copy, { force: true });
+    fs.rmdirSync(fresh);
+    if (isNew) fs.rmdirSync(dataDir);
+    throw error;
+  });
   const names = founders.map((founder) => founder.name);
   const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
   const backup = await readBackup(typeof file === "string" ? file : copy);
   const saved = reporting(backup.groups, (bytes) => progress?.("written", bytes, total));
   const hints: string[] = [];
   const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), keySpaces, bumpRevision);
-  await writeMember({ name, dataDir: fresh, founders: names, seed: seedOf(names, clusterToken) }, groups);
+  const { id, services, accessFlags } = checked.cluster;
+  const clusterToken = options.clusterToken ?? checked.cluster.clusterToken;
+  // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster, because
+  // it may only be a copy beside the original.
+  const origin = { state: bumpRevision === 0 ? id : `${id}+${bumpRevision}`, replaces: [] };
+  await writeMember({ name, dataDir: fresh, founders: names, seed: clusterToken, origin }, groups);
   fs.rmSync(copy, { force: true });
-  const { services, accessFlags } = checked.cluster;
   saveKept(fresh, keptOf(checked.groups, accessFlags));
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
@@ -124,21 +127,15 @@ async function* copying(bytes: AsyncIterable<Uint8Array>, file: string): AsyncGe
 }
 
 /**
- * Verifies the whole backup file, and derives the new cluster's token.
+ * Verifies the whole backup file, and finds its key spaces.
  * @throws ServerError
  */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { file, bumpRevision } = options;
   const checked = await checkBackup(file, options.progress);
-  const { clusterToken: former, id } = checked.cluster;
   const keySpaces = await keySpacesOf(checked.groups, bumpRevision);
-  // Two backups can agree in index and term, so only their ids keep members apart that were restored from different ones.
-  const token = `${(options.clusterToken ?? former).slice(0, 100)}-${id}`;
-  // Add the revision bump to the cluster token. Members that were restored with different bumps have different states,
-  // and different tokens make them reject each other.
-  const clusterToken = bumpRevision === 0 ? token : `${token}+${bumpRevision}`;
   await check?.(checked);
-  return { checked, keySpaces, clusterToken };
+  return { checked, keySpaces };
 }
 
 export interface RecoverOptions {
@@ -205,7 +202,9 @@ export async function recover(
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
   const founder = { name, ...(address ?? addressOf(survivor.name)) };
   const others = survivor.members.map((other) => ({ name: other, ...addressOf(other) }));
-  const clusterToken = recoveredToken(survivor.clusterId, saved?.clusterToken);
+  const { seed, charter } = survivor;
+  const replaces = charter ? [charter.id, ...charter.origin.replaces] : (readOrigin(dataDir)?.replaces ?? []);
+  const origin = { state: randomBytes(6).toString("hex"), replaces };
   const services = survivor.groups.map(
     ({ id, name: service, engine, index, term, timeMs, lost, discarded, omitted }) => {
       return { id, name: service, engine, index, term, timeMs, lost, discarded, omitted };
@@ -217,7 +216,7 @@ export async function recover(
     const keySpaces = await keySpacesOf(services, bumpRevision);
     const remains = {
       formerName: survivor.name,
-      clusterId: survivor.clusterId,
+      clusterId: charter?.id ?? "",
       others: survivor.members,
       peers: others.filter(({ port }) => port > 0),
       services,
@@ -229,18 +228,16 @@ export async function recover(
     const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
     const groups = bumpRevisions(surviving, keySpaces, bumpRevision);
     const fresh = freshDirectory(dataDir);
-    await writeMember({ name, dataDir: fresh, founders: [name], seed: seedOf([name], clusterToken) }, groups).catch(
-      (error: unknown) => {
-        // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
-        fs.rmSync(fresh, { recursive: true, force: true });
-        throw error;
-      },
-    );
+    await writeMember({ name, dataDir: fresh, founders: [name], seed, origin }, groups).catch((error: unknown) => {
+      // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
+      fs.rmSync(fresh, { recursive: true, force: true });
+      throw error;
+    });
     const withData = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveKept(fresh, kept);
     saveCluster(fresh, {
-      clusterToken,
+      clusterToken: seed,
       founders: [founder],
       members: [founder],
       services: [...new Set([...running, ...withData.map((service) => service.name)])],

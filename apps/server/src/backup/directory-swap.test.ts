@@ -23,7 +23,8 @@ test("a directory has its new content after an interruption at any step", (t) =>
     write(dataDir, "old");
     const fresh = freshDirectory(dataDir);
     write(fresh, "new");
-    saveCluster(fresh, { ...cluster, clusterToken: "recovered-0123456789ab" });
+    fs.writeFileSync(path.join(fresh, "origin.json"), JSON.stringify({ state: "0123456789ab", replaces: [] }));
+    saveCluster(fresh, { ...cluster, clusterToken: "t" });
     assert.ok(!isSwapping(dataDir), "the old content is complete");
     let done = 0;
     const rename = (from: string, to: string): void => {

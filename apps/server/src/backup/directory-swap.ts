@@ -9,10 +9,9 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { readOrigin } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
 import { syncDirectorySync } from "@quorate/storage";
-
-import { readSavedCluster } from "../members/saved-cluster.ts";
 
 /** Subdirectory that holds the new content until the old content has been moved away. */
 const WRITTEN = "recovering";
@@ -119,8 +118,8 @@ function isIncomplete(dataDir: string): boolean {
  */
 export function swap(dataDir: string, rename: (from: string, to: string) => void = fs.renameSync): string | undefined {
   const [written, moving] = [path.join(dataDir, WRITTEN), path.join(dataDir, MOVING)];
-  const saved = readSavedCluster(fs.existsSync(written) ? written : moving) ?? readSavedCluster(dataDir);
-  const kept = path.join(dataDir, `${KEPT}${saved?.clusterToken.slice(-12) ?? ""}`);
+  const origin = readOrigin(fs.existsSync(written) ? written : moving) ?? readOrigin(dataDir);
+  const kept = path.join(dataDir, `${KEPT}${origin?.state ?? ""}`);
   const isFormat = (name: string): number => Number(name === FORMAT);
   if (fs.existsSync(written)) {
     const old = contentOf(dataDir).filter((name) => name !== WRITTEN && !isOldCopy(name));

@@ -4,6 +4,8 @@ export {
   download,
   fetchMembers,
   fetchStatus,
+  fetchStatuses,
+  PATIENT_MS,
   type OperationResult,
   type RequestOptions,
   type StatusResult,

@@ -5,7 +5,7 @@
 
 import type { NodeHistory } from "../status/history.ts";
 import type { MemberReport, NodeReport } from "../status/report-schema.ts";
-import { type RequestOptions, fetchHistory, fetchStatus } from "./requests.ts";
+import { type RequestOptions, fetchHistory, fetchStatuses, type StatusResult } from "./requests.ts";
 
 export interface SeenMember extends MemberReport {
   /** The member's status report. Absent if the member did not answer. */
@@ -49,6 +49,11 @@ export class ClusterView {
     return this.latest;
   }
 
+  /** Returns the present status of every member that answers. */
+  async reports(): Promise<readonly NodeReport[]> {
+    return (await this.gather()).members.flatMap(({ report }) => report ?? []);
+  }
+
   /** Returns the recent history of metrics and events from every member that answers. */
   async histories(): Promise<readonly NodeHistory[]> {
     const { self, report, history, request } = this.options;
@@ -61,20 +66,22 @@ export class ClusterView {
 
   private async gather(): Promise<ClusterReport> {
     const own = await this.options.report();
-    const members = await Promise.all(own.members.map((member) => this.see(member, own)));
+    const others = own.members.filter((member) => member.name !== own.name);
+    const results = await fetchStatuses(others, [own], this.options.request);
+    const members = own.members.map((member) => seen(member, results[others.indexOf(member)], own));
     const { name, clusterId, version } = own;
     return { answeredBy: name, clusterId, version, members };
   }
+}
 
-  private async see(member: MemberReport, own: NodeReport): Promise<SeenMember> {
-    if (member.name === own.name) return { ...member, report: own };
-    const asked = await fetchStatus(member.http, this.options.request);
-    if (asked.type === "noAnswer") return { ...member, reason: asked.reason };
-    const { report } = asked;
-    // A node that belongs to no cluster yet has no id.
-    const isSameCluster = report.clusterId === own.clusterId || report.clusterId === "" || own.clusterId === "";
-    const isExpected = report.name === member.name && isSameCluster;
-    if (isExpected) return { ...member, report };
-    return { ...member, reason: `${report.name} of cluster ${report.clusterId} answers there` };
-  }
+/** @param asked - The member's answer, or undefined if it is this node. */
+function seen(member: MemberReport, asked: StatusResult | undefined, own: NodeReport): SeenMember {
+  if (asked === undefined) return { ...member, report: own };
+  if (asked.type === "noAnswer") return { ...member, reason: asked.reason };
+  const { report } = asked;
+  // A node that belongs to no cluster yet has no id.
+  const isSameCluster = report.clusterId === own.clusterId || report.clusterId === "" || own.clusterId === "";
+  const isExpected = report.name === member.name && isSameCluster;
+  if (isExpected) return { ...member, report };
+  return { ...member, reason: `${report.name} of cluster ${report.clusterId} answers there` };
 }

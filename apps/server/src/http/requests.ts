@@ -32,6 +32,8 @@ export type OperationResult =
   | (NoAnswer & { readonly sent: boolean });
 
 const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not the HTTP port of a Quorate node", absent: false };
+/** How long to wait for the status of a member that is known to be running. */
+export const PATIENT_MS = 10_000;
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });
@@ -55,6 +57,34 @@ export async function fetchStatus(endpoint: string, options: RequestOptions): Pr
 }
 
 /**
+ * Gets the status of members, in their order. One that is down should not hold the others up, so the timeout is short. But
+ * the leaders know better than a timeout who is running, so those whom they vouch for are asked again with more patience.
+ * @param known - The reports that the caller has already.
+ */
+export async function fetchStatuses(
+  members: readonly { readonly name: string; readonly http: string }[],
+  known: readonly NodeReport[],
+  options: RequestOptions,
+): Promise<readonly StatusResult[]> {
+  const results = await Promise.all(members.map(({ http }) => fetchStatus(http, options)));
+  const reports = [...known, ...results.flatMap((result) => (result.type === "report" ? [result.report] : []))];
+  const running = reports.flatMap(({ groups, peers }) => {
+    const connected = Object.keys(peers).filter((name) => peers[name]);
+    // If the leader is one of the slow ones, its followers' connections must stand in for its word.
+    const isLeaderSlow = (leader: string): boolean => !reports.some(({ name }) => name === leader);
+    return groups.flatMap(({ leader, followers = [] }) =>
+      leader !== null && isLeaderSlow(leader) ? connected : followers,
+    );
+  });
+  const patient = { ...options, timeoutMs: PATIENT_MS };
+  return Promise.all(
+    members.map(async ({ name, http }, at) => {
+      return results[at]!.type === "noAnswer" && running.includes(name) ? fetchStatus(http, patient) : results[at]!;
+    }),
+  );
+}
+
+/**
  * Asks the node at `host:port` for the status of all members. Returns an empty list if it does not answer, and never
  * throws.
  */
@@ -62,7 +92,9 @@ export async function fetchMembers(
   endpoint: string,
   options: RequestOptions,
 ): Promise<readonly { readonly endpoint: string; readonly result: StatusResult }[]> {
-  const answer = await exchange(endpoint, "/cluster", undefined, options).catch(() => undefined);
+  // That node may itself have to wait for a slow member.
+  const patient = { ...options, timeoutMs: 2 * PATIENT_MS };
+  const answer = await exchange(endpoint, "/cluster", undefined, patient).catch(() => undefined);
   const parsed = v.safeParse(membersSchema, answer?.value);
   return (parsed.success ? parsed.output.members : []).map(({ http, report: sent, reason }) => {
     const report = parseReport(sent);

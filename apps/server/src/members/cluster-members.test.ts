@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { MembershipChange } from "@quorate/consensus";
+import { initialConfiguration, type MembershipChange } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Group, type GroupStatus, HostError, type HostErrorData, type Member as Part } from "@quorate/host";
 import { TestGroup } from "@quorate/host/testing";
@@ -17,6 +17,12 @@ class FakeGroup {
   readonly failures: HostErrorData[] = [];
   members: Part[];
   leader: string | undefined = "n1";
+  /** The members that answer a roll call. */
+  running: readonly string[] = ["n1"];
+  /** The index of the configuration. A change that is based on another one is refused, as by a real leader. */
+  configurationIndex = 1;
+  /** Called when a roll call has been answered. */
+  onRollCall: () => void = () => {};
 
   constructor(name: string, members: readonly Part[]) {
     this.name = name;
@@ -38,10 +44,27 @@ class FakeGroup {
       role: "leader",
       term: 1,
     } as const;
-    return { name, leader, ...log, voters, learners: [], ...indexes };
+    return { name, leader, ...log, voters, learners: [], followers: [], ...indexes };
   }
 
-  async reconfigure(changes: readonly MembershipChange[]): Promise<readonly Part[]> {
+  get log() {
+    const configuration = initialConfiguration({ voters: this.status().voters });
+    return { configuration, configurationIndex: this.configurationIndex, commitIndex: 1, end: { term: 1, index: 1 } };
+  }
+
+  async rollCall(names: readonly string[], needed: number) {
+    const absent = names.filter((name) => !this.running.includes(name));
+    this.onRollCall();
+    return { type: "attendance", hasMajority: names.length - absent.length >= needed, absent, unable: [] } as const;
+  }
+
+  async reconfigure(
+    changes: readonly MembershipChange[],
+    options: { basedOn?: number | undefined } = {},
+  ): Promise<readonly Part[]> {
+    const { basedOn = this.configurationIndex } = options;
+    if (basedOn !== this.configurationIndex)
+      throw new HostError({ code: "changeRefused", problem: "outdated", node: undefined });
     this.asked.push(changes.map((each) => `${each.type} ${"node" in each ? each.node : ""}`).join(", "));
     const failure = this.failures.shift();
     if (failure !== undefined) throw new HostError(failure);
@@ -67,14 +90,7 @@ function cluster(...groups: readonly (FakeGroup | Group<number>)[]): ClusterMemb
 }
 
 function optionsOf(groups: readonly (FakeGroup | Group<number>)[]): ClusterMembersOptions {
-  return {
-    self: "n1",
-    groups: () => groups,
-    serves: (name) => groups.some((group) => group.name === name && group.status().leader !== undefined),
-    configured,
-    announced: () => undefined,
-    request: { timeoutMs: 1 },
-  };
+  return { self: "n1", groups: () => groups, configured, announced: () => undefined };
 }
 
 test("the member list uses the addresses in the log, or else the configured ones", () => {
@@ -121,15 +137,32 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
   );
   const refusal = await cluster(few).change([remove("n2")]);
   assert.equal(refusal?.problem, "quorum");
-  assert.match(refusal.reason, /only 1 of the 2 voters of a would be running, but 2 are needed: start n3 first/);
+  assert.match(refusal.reason, /would need 2 working voters among n1, n3, but there is no answer from n3/);
   few.leader = undefined;
   const stuck = await cluster(few).change([remove("n2")]);
-  assert.match(stuck?.reason ?? "", /no answer from n2, n3\. .* quorate recover --data-dir DIR/);
+  assert.match(stuck?.reason ?? "", /no answer from n3\. .* quorate recover --data-dir DIR/);
   assert.deepEqual([...last.asked, ...few.asked], []);
 
   const unchecked = (group: FakeGroup) => new ClusterMembers({ ...optionsOf([group]), checksRemovals: false });
   assert.equal(await unchecked(few).change([remove("n2")]), undefined);
   assert.equal((await unchecked(last).change([remove("n1")]))?.problem, "noVoters");
+});
+
+test("a removal is checked again if another member was removed after the roll call", async () => {
+  const group = new FakeGroup(
+    "a",
+    ["n1", "n2", "n3", "n4"].map((name) => voter(name)),
+  );
+  group.running = ["n1", "n2", "n3"];
+  let calls = 0;
+  group.onRollCall = () => {
+    // The first roll call checks all groups, and the second comes right before the change.
+    if (++calls !== 2) return;
+    group.members = group.members.filter(({ node }) => node !== "n2");
+    group.configurationIndex++;
+  };
+  assert.equal((await cluster(group).change([{ type: "remove", node: "n3" }]))?.problem, "quorum");
+  assert.deepEqual(group.asked, []);
 });
 
 test("a removal that one group cannot afford is made in no group", async () => {

@@ -7,20 +7,21 @@
  */
 
 import { pause } from "@quorate/calls";
-import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
+import type { ChangeProblem, Index, MembershipChange } from "@quorate/consensus";
 import {
-  type Group,
+  checkMajority,
   HostError,
   type Member as GroupMember,
   memberAddress,
   type MemberProblem,
+  type NodeGroup,
   type Ports,
   transferLeadership,
 } from "@quorate/host";
 import type { Member, NamedPort } from "@quorate/service";
 
-import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import { HTTP, PEER } from "../ports.ts";
+import type { NodeReport } from "../status/report-schema.ts";
 import type { KnownMember } from "./known-members.ts";
 import { addressOf } from "./members.ts";
 import { chainNeeds } from "./validators.ts";
@@ -31,7 +32,7 @@ export interface Refusal {
   readonly reason: string;
 }
 
-type AnyGroup = Pick<Group<unknown>, "name" | "status" | "members" | "reconfigure" | "transfer">;
+type AnyGroup = Pick<NodeGroup, "name" | "log" | "status" | "members" | "reconfigure" | "rollCall" | "transfer">;
 
 export interface ClusterMembersOptions {
   readonly self: string;
@@ -43,8 +44,6 @@ export interface ClusterMembersOptions {
   readonly reconfigure?: (group: string, changes: readonly MembershipChange[]) => Promise<void> | undefined;
   /** False while this node would found the cluster again if it lost its disk. Default true. */
   readonly mayGrow?: boolean;
-  /** Whether this node can serve the group with this name. */
-  readonly serves: (group: string) => boolean;
   /**
    * The member list from the node's settings. It is used until the replicated log contains a member list. After that,
    * it only supplies the addresses that the log lacks.
@@ -52,7 +51,8 @@ export interface ClusterMembersOptions {
   readonly configured: readonly Member[];
   /** Returns the port numbers that a member has told this node about. */
   readonly announced: (name: string) => Ports | undefined;
-  readonly request: RequestOptions;
+  /** Fetches the status of the members that answer, if the node runs a blockchain. Only that tells their voting power. */
+  readonly validators?: (() => Promise<readonly NodeReport[]>) | undefined;
   /** Whether the members answer status requests on their peer ports instead of their HTTP ports. */
   readonly sharesPeerPort?: boolean | undefined;
   /** If false, a voter is removed even if too few others are running. Default true. */
@@ -63,6 +63,8 @@ export interface ClusterMembersOptions {
 const PASSING_MS = 3000;
 const RETRY_MS = 100;
 const TRANSFER_MS = 2000;
+/** A roll call ends by itself. This limit is only for a group that has not started, and so never begins one. */
+const ROLL_CALL_MS = 60_000;
 
 const PASSING: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);
 /** Errors which show that a consensus group has already applied the requested membership change. */
@@ -126,15 +128,15 @@ export class ClusterMembers {
       };
     }
     // A removal cannot be undone, so first check that no consensus group would refuse it.
-    const removal = changes.find(({ type }) => type === "remove");
-    const danger = removal?.type === "remove" ? await this.dangerOf(removal.node) : undefined;
+    const removed = changes.find((change) => change.type === "remove")?.node;
+    const danger = removed === undefined ? undefined : await this.dangerOf(removed);
     if (danger !== undefined) return danger;
     let made = false;
     let first: Refusal | undefined;
     // A new service comes last, because it may begin only when the others have removed a member that is down.
     const isNew = (group: AnyGroup): number => Number(group.status().voters.length === 0);
     for (const group of this.options.groups().toSorted((a, b) => isNew(a) - isNew(b))) {
-      const refusal = await this.changeIn(group, changes);
+      const refusal = await this.changeIn(group, changes, removed);
       if (refusal === undefined) made = true;
       else if (MADE.has(refusal.problem)) first ??= refusal;
       else return refusal;
@@ -165,15 +167,23 @@ export class ClusterMembers {
     return leaders;
   }
 
-  private async changeIn(group: AnyGroup, changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
+  private async changeIn(
+    group: AnyGroup,
+    changes: readonly MembershipChange[],
+    removed: string | undefined,
+  ): Promise<Refusal | undefined> {
     const deadline = performance.now() + PASSING_MS;
     /** Whether an earlier attempt may have made the change. */
     let isUncertain = false;
     for (;;) {
       try {
-        const danger = await this.prepare(group, changes);
-        if (danger !== undefined) return danger;
-        await (this.options.reconfigure?.(group.name, changes) ?? group.reconfigure(changes));
+        const { basedOn, refusal } = removed === undefined ? {} : await this.checkRemoval(group, removed);
+        if (refusal !== undefined) return refusal;
+        if (removed !== undefined && group.status().leader === removed) {
+          // Best effort: a removed leader also transfers its leadership when it stops.
+          await group.transfer(undefined, TRANSFER_MS).catch(() => undefined);
+        }
+        await (this.options.reconfigure?.(group.name, changes) ?? group.reconfigure(changes, { basedOn }));
         return undefined;
       } catch (error) {
         if (!(error instanceof HostError)) throw error;
@@ -191,77 +201,28 @@ export class ClusterMembers {
     }
   }
 
-  /**
-   * Prepares the removal of a voter: checks that the remaining voters have a quorum, and moves the leadership to one of
-   * them.
-   */
-  private async prepare(group: AnyGroup, changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
-    const removal = changes.find(({ type }) => type === "remove");
-    if (removal?.type !== "remove") return undefined;
-    const { node } = removal;
-    const danger = await this.checkRemoval(group, node);
-    if (danger !== undefined) return danger;
-    // Best effort: a removed leader also transfers its leadership when it stops.
-    if (group.status().leader === node) await group.transfer(undefined, TRANSFER_MS).catch(() => undefined);
-    return undefined;
-  }
-
   /** Returns a refusal if any group, or the blockchain, would lose its quorum without `node`. */
   private async dangerOf(node: string): Promise<Refusal | undefined> {
-    const checks = this.options.groups().map((group) => this.checkRemoval(group, node));
-    const dangers = await Promise.all([...checks, this.checkChain(node)]);
-    return dangers.find((danger) => danger !== undefined);
-  }
-
-  private async checkChain(node: string): Promise<Refusal | undefined> {
-    const asked = this.known().map(({ http }) => fetchStatus(http, this.options.request));
-    const results = await Promise.all(asked);
-    const reports = results.flatMap((result) => (result.type === "report" ? [result.report] : []));
-    const reason = chainNeeds(node, reports);
+    const { groups, validators } = this.options;
+    const checks = await Promise.all(groups().map((group) => this.checkRemoval(group, node)));
+    const refusal = checks.find((check) => check.refusal !== undefined)?.refusal;
+    if (refusal !== undefined || validators === undefined) return refusal;
+    const reason = chainNeeds(node, await validators());
     return reason === undefined ? undefined : { problem: "quorum", reason };
   }
 
-  private async checkRemoval(group: AnyGroup, node: string): Promise<Refusal | undefined> {
-    const { voters } = group.status();
-    if (!voters.includes(node)) return undefined;
-    const others = voters.filter((name) => name !== node);
-    if (others.length === 0) {
-      return { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` };
+  private async checkRemoval(group: AnyGroup, node: string): Promise<{ basedOn?: Index; refusal?: Refusal }> {
+    if (group.status().voters.join() === node) {
+      return { refusal: { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` } };
     }
-    return this.options.checksRemovals === false ? undefined : this.checkQuorum(group, node, others);
-  }
-
-  /** Checks that enough of `others` are running to form a quorum without `node`. Returns a refusal if not. */
-  private async checkQuorum(group: AnyGroup, node: string, others: readonly string[]): Promise<Refusal | undefined> {
-    const answers = await Promise.all(others.map((name) => this.stateOf(group, name)));
-    const missing = others.filter((_, at) => answers[at] !== "working");
-    const running = others.length - missing.length;
-    const needed = Math.floor(others.length / 2) + 1;
-    if (running >= needed) return undefined;
-    if (group.status().leader === undefined) {
-      const isDown = (await this.stateOf(group, node)) === "down";
-      const down = [...(isDown ? [node] : []), ...others.filter((_, at) => answers[at] === "down")];
-      return { problem: "quorum", reason: withoutQuorum(group.name, down) };
-    }
-    const reason =
-      `without ${node} only ${running} of the ${others.length} voters of ${group.name} ` +
-      `would be running, but ${needed} are needed: start ${missing.join(", ")} first, or remove that member instead`;
-    return { problem: "quorum", reason };
-  }
-
-  /**
-   * Checks on a voter. It is `working` if it answers and knows a leader of the group, `down` if it does not answer, and
-   * `unable` otherwise.
-   */
-  private async stateOf(group: AnyGroup, name: string): Promise<"working" | "unable" | "down"> {
-    const { self, serves, request } = this.options;
-    if (name === self) return serves(group.name) ? "working" : "unable";
-    const member = this.list().find((each) => each.name === name);
-    if (member === undefined) return "down";
-    const asked = await fetchStatus(this.addressOf(member, HTTP), request);
-    if (asked.type === "noAnswer" || asked.report.name !== name) return "down";
-    const seen = asked.report.groups.find((each) => each.name === group.name);
-    return seen?.reason === "" && seen.leader !== null ? "working" : "unable";
+    if (this.options.checksRemovals === false) return {};
+    const { basedOn, shortfall } = await checkMajority(group, node, [{ type: "remove", node }], ROLL_CALL_MS);
+    if (shortfall === undefined) return { basedOn };
+    const hasLeader = group.status().leader !== undefined;
+    const reason = hasLeader
+      ? `${group.name} needs ${node}: ${shortfall.reason}`
+      : withoutQuorum(group.name, shortfall.absent);
+    return { refusal: { problem: "quorum", reason } };
   }
 }
 

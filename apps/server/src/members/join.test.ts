@@ -12,8 +12,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { nodeSettings } from "../settings/node-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { join } from "./join.ts";
-import { followInvitation } from "./place.ts";
-import { membersWithOtherSeed } from "./rejoin.ts";
+import { adoptSettings } from "./place.ts";
 import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 
 const self = { name: "n4", host: "127.0.0.1", port: 7561 };
@@ -58,7 +57,6 @@ class FakeMember {
     uptimeMs: 1,
     members: [listed("n1", "127.0.0.1:7501")],
     peers: {},
-    met: [],
     groups: [],
     gossip: {},
     stats: {},
@@ -195,48 +193,22 @@ test("with --join-as a node adds itself, and repeats that while a group lacks it
   await assert.rejects(member.join("old", undefined, "0.0.0.0", "a:7561").joining, /was removed/);
 });
 
-test("a node believes one that has dialled it only if one of its own contacts has founded that node's cluster", async (t) => {
-  const member = new FakeMember();
-  await member.listen(t);
+test("an empty founder takes the settings that it lacks from a member of the cluster that it has joined, and from no other", async (t) => {
+  const [stranger, member] = [new FakeMember(), new FakeMember()];
+  for (const each of [stranger, member]) await each.listen(t);
+  stranger.report = { ...stranger.report, clusterId: "another", groups: ["etcd", "chubby"].map(group) };
+  member.report = { ...member.report, groups: ["etcd", "transactions", "keyspace-a"].map(group) };
   member.add(listed("n4", "127.0.0.1:7561"));
-  const waits: string[] = [];
-  const onWait = (what: string): void => {
-    waits.push(what);
-    member.report = { ...member.report, founders: [{ name: "n1", peer: "127.0.0.1:3" }] };
-  };
-  const options = { self: { ...self, name: "n4" }, request: { timeoutMs: 60_000 }, signal: t.signal, onWait };
-  await join({ ...options, contacts: ["127.0.0.1:3"], heard: () => [member.contact] });
-  assert.match(waits.join(), /which dials it, put that address into --join/);
-});
-
-/** Returns a member of a cluster with data that lists n4, and a function that makes settings for an empty n4. */
-async function invitedBy(t: TestContext) {
-  const member = new FakeMember();
-  await member.listen(t);
-  member.add(listed("n4", "127.0.0.1:7561"));
-  member.report = { ...member.report, givenToken: "former", groups: [{ ...group("etcd"), lastIndex: 1 }] };
-  const cluster = "n1=127.0.0.1:7501,n4=127.0.0.1:7561";
-  const settingsWith = (flags: Readonly<Record<string, string>>) => {
-    return nodeSettings({ flags: { name: "n4", dataDir: temporaryDirectory(t), cluster, ...flags } });
-  };
-  return { member, settingsWith };
-}
-
-test("an empty node follows a cluster with another seed only if their addresses and tokens agree", async (t) => {
-  const { member, settingsWith } = await invitedBy(t);
-  const follows = async (flags: Readonly<Record<string, string>>): Promise<boolean> => {
-    return (await membersWithOtherSeed(settingsWith(flags), { timeoutMs: 60_000 }, [member.contact])).length > 0;
-  };
-  for (const flags of [{}, { clusterToken: "token" }, { clusterToken: "former" }]) assert.ok(await follows(flags));
-  assert.ok(!(await follows({ clusterToken: "new" })));
-  assert.ok(!(await follows({ cluster: "n1=127.0.0.2:7501,n4=127.0.0.2:7561", host: "127.0.0.2" })));
-});
-
-test("an invitation lapses if the node gets a cluster meanwhile", async (t) => {
-  const { member, settingsWith } = await invitedBy(t);
-  const settings = settingsWith({});
-  const answers = [true, false];
-  const waiting = { onWait: () => {}, signal: t.signal };
-  assert.equal(await followInvitation(settings, [member.contact], () => answers.shift()!, waiting), undefined);
-  assert.deepEqual([answers, fs.readdirSync(settings.dataDir)], [[], []]);
+  const flags = { name: "n4", dataDir: temporaryDirectory(t), cluster: "n1=127.0.0.1:7501,n4=127.0.0.1:7561" };
+  const members = [stranger, member].map(({ contact }) => ({
+    name: "n1",
+    peer: "",
+    http: contact.slice("http://".length),
+  }));
+  const adopt = () =>
+    adoptSettings(nodeSettings({ flags }), { clusterId: "c", standing: undefined }, () => members, t.signal);
+  await assert.rejects(adopt(), /its cluster has transactions, a, which its settings lack/);
+  const { services, kept } = nodeSettings({ flags });
+  assert.deepEqual([services, kept["keyspaces"]], [["etcd", "transactions", "serf"], ["a"]]);
+  await adopt();
 });

@@ -1,6 +1,7 @@
 /**
  * Joins an existing cluster. The node asks the members over HTTP for the cluster's settings and member list, and waits
- * until an operator has added it. Until then, it serves nothing and does not write to its disk.
+ * until an operator has added it. Until then, it serves nothing and does not write to its disk. That only supplies settings
+ * and addresses: the admission process then decides whether the node at those addresses is its cluster.
  *
  * An operator may have added a member by address only (an "unstarted member"). The node with that address then claims
  * the slot. This is the only way to join under the name of a removed member.
@@ -29,11 +30,6 @@ export interface JoinOptions extends WaitOptions {
   readonly self: Member;
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
-  /**
-   * Returns the peer addresses of further nodes, which have dialled this one. They may be strangers, so their answer counts
-   * only if one of the `contacts` has founded their cluster.
-   */
-  readonly heard?: (() => readonly string[]) | undefined;
   readonly request: RequestOptions;
   /**
    * Whether the node may join under the name of one of the cluster's initial members, as it must if that member has
@@ -73,22 +69,16 @@ async function attempt(options: JoinOptions): Promise<Step> {
     if (asked.type === "report" && isInformed(asked.report)) return proceed(asked.report, http, options);
     failure = `${http}: ${asked.type === "report" ? asked.report.reason : asked.reason}`;
   }
-  for (const contact of options.heard?.() ?? []) {
-    const http = httpOf(contact, options.sharesPeerPort);
-    const asked = await fetchStatus(http, request);
-    if (asked.type !== "report" || !isInformed(asked.report)) continue;
-    if (asked.report.founders.some(({ peer }) => contacts.includes(peer))) return proceed(asked.report, http, options);
-    failure += `; if this node belongs to the cluster of ${contact}, which dials it, put that address into --join`;
-    break;
-  }
-  return waiting(`a valid response from a member (${failure})`);
+  return waiting(
+    `a valid response from a member (${failure}). If those in --join are gone for good, put present members there`,
+  );
 }
 
 /**
  * Whether a node can describe its cluster. One that is still starting may not list all consensus groups yet, and one without
  * voters belongs to no cluster itself.
  */
-function isInformed({ reason, groups }: NodeReport): boolean {
+export function isInformed({ reason, groups }: NodeReport): boolean {
   return reason !== STARTING && (groups.length === 0 || groups.some(({ voters }) => voters.length > 0));
 }
 
@@ -183,7 +173,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
  * Extracts the cluster's description from a member's status report.
  * @throws ServerError if this release does not support the cluster's protocols.
  */
-function clusterOf(report: NodeReport, self: Member): JoinedCluster {
+export function clusterOf(report: NodeReport, self: Pick<Member, "name">): JoinedCluster {
   const engines = report.groups
     .filter(({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name))
     .map(({ name, engine }) => `${name}=${engine}`)
@@ -220,7 +210,7 @@ function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: N
  * Returns the HTTP address of a contact. A URL is used as it is; for `HOST:PEERPORT`, the HTTP port is derived from the
  * peer port, unless that port answers HTTP requests itself.
  */
-export function httpOf(contact: string, sharesPeerPort: boolean = false): string {
+function httpOf(contact: string, sharesPeerPort: boolean = false): string {
   const address = parseAddress(contact);
   if (address === undefined) return contact.replace(/^https?:\/\//, "");
   return sharesPeerPort ? contact : addressOf({ name: "", ...address }, HTTP);

@@ -1,10 +1,10 @@
 /**
  * The HTTP operations below `/members/` that change a cluster's membership: `add`, `promote`, `step-down`, `remove`,
- * `update` and `claim`.
+ * `update`, `claim` and `resume`.
  */
 
 import type { MembershipChange } from "@quorate/consensus";
-import { givenName, isUnstartedMember } from "@quorate/host";
+import { givenName, isUnstartedMember, type Node } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import * as v from "valibot";
@@ -95,6 +95,20 @@ export function memberOperations(members: ClusterMembers, isClaimOpen: boolean =
     }),
     { ...claimOperation(members, change), isOpen: isClaimOpen },
   ];
+}
+
+/** Creates the operation that lets a cluster go on after most of its disks were rolled back (admission-A11). */
+export function resumeOperation(node: Pick<Node, "standing" | "resumeCluster">): Operation {
+  return operation("/members/resume", v.strictObject({}), async () => {
+    const heir = node.standing?.heir;
+    if (heir === undefined) {
+      const reason =
+        "a cluster can resume only if most of its disks were rolled back, and every voter runs with its disk and with --rejoin";
+      return refused(409, "noHeir", `nothing was changed: ${reason}`);
+    }
+    node.resumeCluster();
+    return done({ heir });
+  });
 }
 
 /**

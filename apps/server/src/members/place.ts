@@ -1,19 +1,23 @@
-/** Runs before a node starts, and makes it join or rejoin an existing cluster if its settings ask for that. */
+/**
+ * Completes a node's settings with those of its cluster. Which cluster that is, only the admission process decides
+ * (admission-A2). A node with `--join` fetches the settings before it starts, and any other one after it has joined.
+ */
 
-import { HostError, listenForMembers, rejectDirectory, setAsideIfRejected } from "@quorate/host";
+import { HostError, type Node, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
-import { copiesOf, DataDirectory } from "@quorate/storage";
+import { copiesOf } from "@quorate/storage";
 
 import { servicesNamed } from "../catalogue.ts";
+import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import type { JsonFile } from "../json-file.ts";
 import { PEER } from "../ports.ts";
 import { KEPT_FILE, saveKept, withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
+import type { NodeReport } from "../status/report-schema.ts";
 import { memberRequestTls } from "../tls.ts";
-import { join, type JoinOptions } from "./join.ts";
-import { ADDRESSES_FILE } from "./known-members.ts";
-import { persist, waiting as waitingFor, type WaitOptions } from "./persist.ts";
-import { membersWithOtherSeed } from "./rejoin.ts";
+import { clusterOf, isInformed, join } from "./join.ts";
+import { ADDRESSES_FILE, type KnownMember } from "./known-members.ts";
+import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import { CLUSTER_FILE, saveCluster } from "./saved-cluster.ts";
 
 /** Timeout for a member's answer. */
@@ -26,43 +30,28 @@ export const CLUSTER_FILES: readonly JsonFile<object>[] = [CLUSTER_FILE, KEPT_FI
 
 /**
  * Returns the final settings with which a node starts. If the node has to join a cluster, this waits until the cluster
- * has accepted it.
+ * has accepted it. With `--rejoin`, it first moves data aside that the cluster has rejected.
  * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
-export async function findPlace(given: CompleteSettings, waiting: WaitOptions): Promise<CompleteSettings | undefined> {
-  const mayRejoin = canRejoin(given);
-  const settings = mayRejoin ? await readyToRejoin(given, waiting) : given;
-  if (settings.membership !== "joining") return settings;
-  // All the members in `--join` may have been replaced by the time that the node loses its disk.
-  let heard: readonly string[] = [];
-  const self = selfOf(settings);
-  const tls = settings.hostTls ?? settings.peerTls;
-  const mayListen = mayRejoin && settings.listeners === undefined && self.port > 0;
-  const close = mayListen
-    ? await listenForMembers(self.name, self, tls, (addresses) => (heard = addresses))
-    : undefined;
-  try {
-    return await joinCluster(settings, waiting, () => heard);
-  } finally {
-    await close?.();
-  }
-}
-
-async function joinCluster(
+export async function findPlace(
   settings: CompleteSettings,
-  waiting: WaitOptions,
-  heard?: JoinOptions["heard"],
+  options: WaitOptions,
 ): Promise<CompleteSettings | undefined> {
+  const { name, host, portOf, peerListener, dataDir } = settings;
+  const mayRejoin = canRejoin(settings);
+  const kept = CLUSTER_FILES.flatMap((file) => copiesOf(file.name));
+  const aside = mayRejoin ? await setAsideIfRejected(dataDir, kept) : undefined;
+  if (aside !== undefined) options.onWait(`a new copy of its data; the rejected one is now in ${aside}`);
+  if (settings.membership !== "joining") return settings;
   const cluster = await join({
-    self: selfOf(settings),
+    self: { name, host: peerListener?.host ?? host, port: portOf(PEER) },
     contacts: settings.join,
-    heard,
     request: requestOf(settings),
-    mayRejoin: canRejoin(settings),
+    mayRejoin,
     joinAs: settings.joinAs || undefined,
-    sharesPeerPort: settings.peerListener !== undefined,
-    ...waiting,
+    sharesPeerPort: peerListener !== undefined,
+    ...options,
   });
   if (cluster === undefined) return undefined;
   return {
@@ -72,41 +61,43 @@ async function joinCluster(
   };
 }
 
-function selfOf({ name, host, portOf, peerListener }: CompleteSettings): JoinOptions["self"] {
-  return { name, host: peerListener?.host ?? host, port: portOf(PEER) };
-}
-
-function requestOf(settings: CompleteSettings): JoinOptions["request"] {
-  return { timeoutMs: ASK_MS, tls: memberRequestTls(settings), tokenFile: settings.operatorTokenFile };
-}
-
 /**
- * Follows the invitation of a cluster with another seed, which a running node without data has received. It fetches that
- * cluster's description, and leaves it in the data directory for the next start.
- * @param isEmpty - Tells whether the node still belongs to no cluster. The invitation lapses when it does.
- * @returns The error with which the node must stop, or undefined if it should go on.
- * @throws as {@link findPlace}
+ * Waits until an empty node has a cluster. If it has joined one whose services, key spaces or access flags its own settings
+ * lack, as they may after a restore, this fetches them from a member of that cluster and saves them.
+ * @throws ServerError if the node must start again with the saved settings.
  */
-export async function followInvitation(
+export async function adoptSettings(
   settings: CompleteSettings,
-  addresses: readonly string[],
-  isEmpty: () => boolean,
-  options: WaitOptions,
-): Promise<HostError | undefined> {
-  const contacts = await persist<readonly string[] | undefined>(async () => {
-    const found = isEmpty() ? await membersWithOtherSeed(settings, requestOf(settings), addresses) : undefined;
-    if (found?.length !== 0) return { type: "done", value: found };
-    return waitingFor(
-      "its own cluster: another one lists this node, but has another token, or does not answer over HTTP",
-    );
-  }, options);
-  const placed = contacts && (await joinCluster({ ...settings, join: contacts }, options));
-  if (placed === undefined || !isEmpty()) return undefined;
-  const { dataDir, kept, joinedCluster } = placed;
-  const error = rejectDirectory(dataDir, "it was created for a new cluster, but an existing one lists this node");
-  saveKept(dataDir, kept);
-  saveCluster(dataDir, joinedCluster!);
-  return error;
+  node: Pick<Node, "clusterId" | "standing">,
+  members: () => readonly KnownMember[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, dataDir, given, services, kept } = settings;
+  const ask = async (): Promise<Attempt<NodeReport | undefined>> => {
+    if (node.standing?.diskId === name) return { type: "done", value: undefined };
+    for (const { http } of node.clusterId === "" ? [] : members().filter((member) => member.name !== name)) {
+      const asked = await fetchStatus(http, requestOf(settings));
+      if (asked.type !== "report" || asked.report.clusterId !== node.clusterId) continue;
+      if (isInformed(asked.report)) return { type: "done", value: asked.report };
+    }
+    return waiting("");
+  };
+  const report = await persist(ask, { signal, onWait: () => {} });
+  if (report === undefined || signal.aborted) return;
+  const cluster = clusterOf(report, settings);
+  const lacking = [
+    ...cluster.services.filter((service) => given.services === undefined && !services.includes(service)),
+    ...Object.entries(cluster.kept).flatMap(([key, all]) => all.filter((each) => kept[key]?.includes(each) !== true)),
+  ];
+  if (lacking.length === 0) return;
+  saveKept(dataDir, cluster.kept);
+  saveCluster(dataDir, cluster);
+  const reason = `its cluster has ${lacking.join(", ")}, which its settings lack. The next start takes that over`;
+  throw new ServerError({ code: "passing", reason });
+}
+
+function requestOf(settings: CompleteSettings): RequestOptions {
+  return { timeoutMs: ASK_MS, tls: memberRequestTls(settings), tokenFile: settings.operatorTokenFile };
 }
 
 /**
@@ -118,32 +109,15 @@ function canRejoin({ rejoin, services }: CompleteSettings): boolean {
 }
 
 /**
- * Prepares a start with `--rejoin`. If the cluster has rejected the data directory, the directory is moved aside.
- *
- * A node without data then asks the other members about their cluster. If its seed does not match this node's settings,
- * the returned settings make the node join the other members' cluster.
- */
-async function readyToRejoin(settings: CompleteSettings, { onWait }: WaitOptions): Promise<CompleteSettings> {
-  const { dataDir, membership } = settings;
-  const kept = CLUSTER_FILES.flatMap(({ name }) => copiesOf(name));
-  const aside = await setAsideIfRejected(dataDir, kept);
-  if (aside !== undefined) onWait(`a new copy of its data; the rejected one is now in ${aside}`);
-  // Skip the search for the cluster if the node runs with etcd's or ZooKeeper's flags. Such a node cannot query the
-  // other members' HTTP ports, and its start command has already found the cluster.
-  if (settings.listeners !== undefined) return settings;
-  if (membership !== "founder" || (await DataDirectory.identityOf(dataDir)) !== undefined) return settings;
-  const contacts = await membersWithOtherSeed(settings, requestOf(settings));
-  return contacts.length === 0 ? settings : { ...settings, join: contacts, membership: "joining" };
-}
-
-/**
- * If `--rejoin` is set, turns a "data directory rejected" error into a temporary error. A restart then helps, because
- * it moves the rejected data aside and rejoins the cluster.
+ * Turns the errors that a restart cures into temporary ones. With `--rejoin`, a restart moves rejected data aside and
+ * rejoins the cluster. It also lets a cluster resume from this node's disk.
  */
 export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
   const cause = error instanceof ServerError ? error.cause : error;
-  if (!(cause instanceof HostError) || cause.data.code !== "directoryRejected") return error;
-  if (!canRejoin(settings)) return error;
+  if (cause instanceof ServerError && cause.data.code === "passing") return cause;
+  if (!(cause instanceof HostError)) return error;
+  if (cause.data.code === "resumes") return new ServerError({ code: "passing", reason: cause.message }, cause);
+  if (cause.data.code !== "directoryRejected" || !canRejoin(settings)) return error;
   const reason = `the data in ${settings.dataDir} is rejected: ${cause.data.reason}. The next start sets it aside and rejoins the cluster`;
-  return new ServerError({ code: "passing", reason });
+  return new ServerError({ code: "passing", reason }, cause);
 }

@@ -6,9 +6,6 @@
  * the cluster was restored or recovered.
  */
 
-import { rmSync } from "node:fs";
-import path from "node:path";
-
 import type { EngineName } from "@quorate/consensus";
 import type { Member } from "@quorate/service";
 import * as v from "valibot";
@@ -72,9 +69,4 @@ export function saveCluster(dataDir: string, cluster: SavedCluster): void {
     services,
     consensus: [...consensus].map((pair) => pair.join("=")).join(","),
   });
-}
-
-/** Deletes `cluster.json`. Used when the cluster has removed this node. */
-export function forgetCluster(dataDir: string): void {
-  rmSync(path.join(dataDir, CLUSTER_FILE.name), { force: true });
 }

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { givenName, type NodeOptions, type PeerTls, readPage, type SharedSetting } from "@quorate/host";
+import { type Charter, givenName, type NodeOptions, type PeerTls, readPage, type SharedSetting } from "@quorate/host";
 import { type Address, isLoopback, parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -26,6 +26,8 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly cluster: readonly Member[];
   /** The members that founded the cluster, or that would found it. */
   readonly founders: readonly Member[];
+  /** What the founders must have in common besides their names. See `NodeOptions`. */
+  readonly terms?: string | undefined;
   /** When empty founders found the cluster. See `NodeOptions`. */
   readonly founding: NonNullable<NodeOptions["founding"]>;
   /** Whether a start with the same settings and an empty directory would found a cluster of one. */
@@ -71,11 +73,6 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly logDir?: string | undefined;
   /** The start of the paths to which the command moves outdated data directories. The node deletes the oldest of them. */
   readonly oldDataPrefix?: string | undefined;
-  /**
-   * The names of removed members, for the node's status report. A joining node needs them because its own log does not
-   * list them yet.
-   */
-  readonly removed?: readonly string[] | undefined;
 }
 
 type ResolvedNode = Resolved<NodeSettings>;
@@ -111,8 +108,8 @@ export function nodeSettings(
   if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
   // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members would
   // wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present members.
-  const founderNames = saved === undefined && given("cluster") ? readPage(dataDir)?.charter?.founders : undefined;
-  const isFounder = saved === undefined && (values.join.length === 0 || founderNames !== undefined);
+  const charter = saved === undefined && given("cluster") ? readPage(dataDir)?.charter : undefined;
+  const isFounder = saved === undefined && (values.join.length === 0 || charter !== undefined);
   const portOf = readPorts(resolved, sources);
   const { peerListener } = ofOriginal;
   const alone = { name: values.name, host: peerListener?.host ?? ofOriginal.host ?? values.host, port: portOf(PEER) };
@@ -136,7 +133,7 @@ export function nodeSettings(
   const settings: CompleteSettings = {
     ...values,
     cluster,
-    founders: founderNames?.map((each) => cluster.find((one) => one.name === each) ?? unplaced(each)) ?? cluster,
+    founders: foundersOf({ founders: cluster, cluster }, charter),
     // etcd's and ZooKeeper's own settings say that a majority founds the cluster, and that a cluster may grow from one.
     founding: ofOriginal.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
     foundsAlone: ofOriginal.listeners === undefined && !hasOthers,
@@ -168,9 +165,14 @@ export function nodeSettings(
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
 }
 
-/** Stands for a founder whose address the settings no longer have. */
-function unplaced(name: string): Member {
-  return { name, host: "127.0.0.1", port: 0 };
+/** Returns the founders in the charter, or those in the settings while there is none. An unknown address has the port 0. */
+export function foundersOf(
+  { founders, cluster }: Pick<CompleteSettings, "founders" | "cluster">,
+  charter: Charter | undefined,
+): readonly Member[] {
+  const known = [...founders, ...cluster];
+  const placed = (name: string) => known.find((each) => each.name === name) ?? { name, host: "127.0.0.1", port: 0 };
+  return charter?.founders.map(placed) ?? founders;
 }
 
 /** Refuses a `--join-as` that would have no effect, or that would add a member at a port where nothing listens. */
@@ -212,11 +214,9 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
   const name = nameIn(saved, settings.name);
   const { clusterToken, consensus } = saved;
   const isFounder = continues(saved, name);
-  // Check that `--cluster-token` matches the saved token. Skip this on an initial member of a restored cluster, whose
-  // settings may still have the old cluster's token. `--consensus` needs no such check, because the flag is ignored
-  // once a group's data records its protocol.
-  if (given.clusterToken !== undefined && given.clusterToken !== clusterToken && !isFounder) {
-    const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
+  // `--consensus` needs no such check, because the flag is ignored once a group's data records its protocol.
+  if (given.clusterToken !== undefined && given.clusterToken !== clusterToken) {
+    const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: correct it`;
     throw new ServerError({ code: "settings", reason });
   }
   const alone = { name, host: settings.peerListener?.host ?? host, port: portOf(PEER) };

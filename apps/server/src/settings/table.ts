@@ -138,7 +138,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   clusterToken: {
     argument: "<text>",
     description: "a name for the cluster; nodes with different ones refuse each other",
-    ...text("a string of 1 to 128 characters", ({ length }) => length >= 1 && length <= 128),
+    ...text("a string of 1 to 1000 characters", ({ length }) => length >= 1 && length <= 1000),
     fallback: "quorate",
   },
   services: {

@@ -20,6 +20,8 @@ const groupSchema = v.object({
   voters: v.array(text),
   learners: v.array(text),
   /** Learners that become voters once they have caught up. */
+  /** On the leader, the members that have answered it lately. */
+  followers: v.optional(v.array(text)),
   promotable: v.optional(v.array(text), []),
   /** The consensus protocol that replicates the group. It is "" in reports from older releases. */
   engine: v.optional(text, ""),
@@ -70,8 +72,12 @@ const reportSchema = v.object({
   movedTo: v.optional(text),
   /** The cluster token, which joining nodes read from here. */
   clusterToken: v.optional(text, ""),
-  /** The token in the node's settings, if they have one. It differs from the cluster's after a restore or a recovery. */
-  givenToken: v.optional(text),
+  /** The id of the cluster's first state, or "" if it began empty, and what else its founders have agreed on. */
+  origin: v.optional(v.object({ state: text, terms: v.string() })),
+  /** Set while the cluster could resume after most of its disks were rolled back: the member with the latest log. */
+  heir: v.optional(text),
+  /** The time since the cluster has resumed from rolled-back disks, if it has. */
+  resumedAgoMs: v.optional(count),
   /** The flags that restrict clients' access. A joining node must be started with them too. */
   accessFlags: v.optional(v.array(text), []),
   founders: v.optional(v.array(v.object({ name: text, peer: text })), []),
@@ -89,8 +95,6 @@ const reportSchema = v.object({
   peers: v.record(v.string(), v.boolean()),
   /** The last error for each peer connection that is down. */
   linkErrors: v.optional(v.record(v.string(), text), {}),
-  /** The members to which this node has connected at least once. */
-  met: v.optional(v.array(text), []),
   /** The settings that members compare with each other to detect mismatches, keyed by flag name. */
   settings: v.optional(v.record(v.string(), text), {}),
   /** Messages about settings that differ between a peer and this node, one per setting. */
@@ -133,6 +137,7 @@ export interface GroupReport {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   readonly promotable: readonly string[];
+  readonly followers?: readonly string[] | undefined;
   readonly engine: string;
   readonly generation: number;
   readonly version: number;
@@ -188,7 +193,9 @@ export interface NodeReport {
   readonly absence?: "outdated" | "empty" | undefined;
   readonly movedTo?: string | undefined;
   readonly clusterToken: string;
-  readonly givenToken?: string | undefined;
+  readonly origin?: { readonly state: string; readonly terms: string } | undefined;
+  readonly heir?: string | undefined;
+  readonly resumedAgoMs?: number | undefined;
   readonly accessFlags: readonly string[];
   readonly founders: readonly { readonly name: string; readonly peer: string }[];
   readonly removed: readonly string[];
@@ -200,7 +207,6 @@ export interface NodeReport {
   readonly members: readonly MemberReport[];
   readonly peers: Readonly<Record<string, boolean>>;
   readonly linkErrors?: Readonly<Record<string, string>>;
-  readonly met: readonly string[];
   readonly settings: Readonly<Record<string, string>>;
   readonly differences: readonly string[];
   readonly roundTripsMs?: Readonly<Record<string, number>>;

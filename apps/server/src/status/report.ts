@@ -7,7 +7,7 @@ import type { Member, PreparedService, Service, StateSize } from "@quorate/servi
 import type { ClusterMembers } from "../members/cluster-members.ts";
 import { isMemberList } from "../members/member-list.ts";
 import { HTTP, PEER } from "../ports.ts";
-import type { CompleteSettings } from "../settings/node-settings.ts";
+import { type CompleteSettings, foundersOf } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { Availability } from "./availability.ts";
@@ -28,6 +28,11 @@ const COUNTERS = {
   peerBytes: "quorate_peers_received_bytes_total",
 } as const;
 
+type ReportedSettings = Pick<
+  CompleteSettings,
+  "cluster" | "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept"
+>;
+
 export class Reporter {
   phase: Phase = "starting";
   readonly availability: Availability;
@@ -35,10 +40,7 @@ export class Reporter {
   readonly resources: Resources;
   private readonly syncs = new RecentSyncs();
   private readonly node: Node;
-  private readonly settings: Pick<
-    CompleteSettings,
-    "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept" | "removed"
-  >;
+  private readonly settings: ReportedSettings;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
@@ -47,10 +49,7 @@ export class Reporter {
 
   constructor(
     node: Node,
-    settings: Pick<
-      CompleteSettings,
-      "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept" | "removed"
-    >,
+    settings: ReportedSettings,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
     supervisor: Reporter["supervisor"],
@@ -124,6 +123,7 @@ export class Reporter {
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
     const { node, settings, members, reason } = this;
+    const { charter, heir } = node.standing ?? {};
     return {
       name: node.name,
       version: version(),
@@ -136,12 +136,14 @@ export class Reporter {
           : undefined,
       movedTo: this.movedTo(),
       clusterToken: settings.clusterToken,
-      givenToken: settings.given.clusterToken,
+      origin: node.origin,
+      heir,
+      resumedAgoMs: charter?.resumedMs && Math.max(0, Date.now() - charter.resumedMs),
       accessFlags: settings.kept.accessFlags,
-      founders: settings.founders.map((founder) => {
+      founders: foundersOf(settings, charter).map((founder) => {
         return { name: founder.name, peer: formatAddress(founder) };
       }),
-      removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed).concat(settings.removed ?? []))],
+      removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed))],
       pid: process.pid,
       healthy: reason === "",
       reason,
@@ -152,7 +154,6 @@ export class Reporter {
       // Truncate each error, because a status report with a text over 1,000 characters fails validation. Errors get
       // long when they quote a peer or list many addresses.
       linkErrors: Object.fromEntries(this.linkProblems().map(([peer, error]) => [peer, error.slice(0, 1000)])),
-      met: node.standing?.met ?? [],
       settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
       differences: this.differences,
       roundTripsMs: Object.fromEntries(node.probes.roundTripsMs),

@@ -9,6 +9,7 @@ import { Simulation } from "@quorate/lab";
 import { initialConfiguration } from "../membership/changes.ts";
 import { Admission } from "./admission.ts";
 import { charterAt, configOf, contactsOf, FOUNDERS, pageOf, reportOf, rostersOf, TestNode } from "./harness.fixture.ts";
+import { NO_ORIGIN } from "./founding.ts";
 import { firstRoster } from "./rosters.ts";
 import type { AdmissionConfig, AdmissionVocabulary, Report, Roster, Standing } from "./vocabulary.ts";
 
@@ -284,6 +285,84 @@ test("a member stops for a recovered cluster only if that answers at a member's 
   assert.equal(node.standing.verdict, undefined);
   node.receive("n2", { ...answer, echo: node.challengeTo("n2") });
   assert.deepEqual(node.standing.verdict, { type: "recovered", peer: "n2" });
+});
+
+const RESTORED = { ...NO_ORIGIN, state: "backup" };
+
+/** Returns the report of an empty founder that agrees with a node's view. */
+function agreeing({ page }: TestNode, name: NodeId, changes: Partial<Report> = {}): Report {
+  const own = { name, round: 1, directory: `disk-${name}`, sinceMs: 0 };
+  const view = [...page.view.filter((founder) => founder.name !== name), own];
+  return reportOf(name, { charter: undefined, hasServed: false, diskId: "", rosters: [], view, ...changes });
+}
+
+test("an empty majority founds nothing beside a founder with a first state, but a restored one does beside an empty founder", () => {
+  for (const [ours, theirs, founds] of [
+    [NO_ORIGIN, RESTORED, false],
+    [RESTORED, NO_ORIGIN, true],
+  ] as const) {
+    const node = new TestNode(undefined, { founding: "majority", origin: ours });
+    node.hear(agreeing(node, "n3", { origin: theirs }));
+    node.hear(agreeing(node, "n2", { origin: ours }));
+    node.fire("grace");
+    assert.deepEqual(node.standing.charter?.origin, founds ? ours : undefined);
+  }
+});
+
+test("a founder that has restarted with other terms does not take over the charter that lists its disk", () => {
+  const node = new TestNode(undefined, { origin: { ...NO_ORIGIN, terms: "changed" } });
+  const charter = { ...charterAt(1), disks: [...node.page.view, ...charterAt(1).disks.slice(1)] };
+  node.hear(reportOf("n2", { charter }));
+  assert.deepEqual([node.standing.charter, node.peer("n2")!.objection], [undefined, "otherFounders"]);
+});
+
+test("an empty disk joins no cluster that it knows to be replaced", () => {
+  const node = new TestNode(undefined);
+  const charter = { ...charterAt(2), origin: { ...RESTORED, replaces: ["cluster-1"] } };
+  node.hear(reportOf("n2", { charter, rosters: rostersOf(["n2"], 0) }));
+  node.hear(reportOf("n3"));
+  assert.equal(node.standing.charter, undefined);
+});
+
+test("a disk is set aside for a successor only if that has served, and answers at a member's address", () => {
+  const successor = { charter: { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: ["cluster-1"] } } };
+  const node = new TestNode(pageOf("n1"));
+  node.hear(reportOf(N4, successor));
+  node.hear(reportOf("n2", { ...successor, hasServed: false }));
+  assert.equal(node.standing.verdict, undefined);
+  node.hear(reportOf("n2", successor));
+  assert.deepEqual(node.standing.verdict, { type: "replaced" });
+});
+
+test("a node that is dialled under its next name gets in touch with the caller, and so learns of its removal", () => {
+  const node = new TestNode(pageOf("n1"));
+  const caller = reportOf(N4, { rosters: rostersOf([N4], 9, FOUNDERS) });
+  node.tick(5);
+  node.receive("n4", { ...caller, to: "n1+2" });
+  assert.equal(node.peer("n4")!.address, "at-n4");
+  node.hear(caller);
+  node.tick(2);
+  assert.deepEqual(node.standing.verdict, { type: "removed" });
+});
+
+test("a cluster cannot resume without a disk that is damaged, or that may have become a voter", () => {
+  const stranded = (id: NodeId, changes: Partial<Report>) =>
+    reportOf(id, { abstains: true, end: { term: 1, index: 5 }, ...changes });
+  const withLearner = (promotable: readonly NodeId[]): readonly Roster[] => {
+    return [{ ...firstRoster(1, FOUNDING), configuration: { ...FOUNDING, learners: [N4], promotable }, index: 3 }];
+  };
+  for (const [changes, heir] of [
+    [{ rosters: withLearner([]) }, "n2"],
+    [{ rosters: withLearner([N4]) }, undefined],
+    [{ end: undefined }, undefined],
+  ] as const) {
+    const node = new TestNode(pageOf("n1"));
+    const groups = [{ group: 1, leader: "none", committed: undefined, end: { term: 1, index: 4 } }] as const;
+    node.tell({ type: "host", groups, contacts: contactsOf(FOUNDERS) });
+    node.hear(stranded("n2", {}));
+    node.hear(stranded("n3", changes));
+    assert.equal(node.standing.heir, heir);
+  }
 });
 
 test("an empty disk that may not rejoin stops, and so does a grown cluster's member that would found it again", () => {

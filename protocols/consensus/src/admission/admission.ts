@@ -342,9 +342,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       // Only a disk that holds the other cluster's data can speak for it.
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
-      if (includesMember(removed, report.name)) return false;
-      if (!this.page.isEntered && !this.fitsFirstState(charter)) return false;
-      return this.isSecond(own, charter) || (!this.page.isEntered && outranks(charter, own));
+      const isSecond = !includesMember(removed, report.name) && this.isSecond(own, charter);
+      return this.page.isEntered ? isSecond : this.fitsFirstState(charter) && (isSecond || outranks(charter, own));
     });
     if (rival === undefined || this.page.ban !== undefined) return;
     // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
@@ -401,7 +400,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       const certain = report.rosters.filter(({ isCertain }) => isCertain);
       this.change({ rosters: mergedRosters(this.page.rosters, certain) });
       // Only a present voter can vouch for a proposal, because the others may have made another without a former one.
-      if (this.voters.includes(report.diskId)) this.change({ rosters: mergedRosters(this.page.rosters, report.rosters) });
+      if (this.voters.includes(report.diskId))
+        this.change({ rosters: mergedRosters(this.page.rosters, report.rosters) });
     }
   }
 
@@ -461,7 +461,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     const willing = reports.filter(({ vote }) => vote === roll.id).map(({ diskId }) => diskId);
     if (willing.length > 0 || this.config.resumesUnasked) this.wanted = roll.id;
     if (roll.heir !== this.page.diskId || this.wanted !== roll.id || !this.haveAllVoted(roll, willing)) return;
-    this.change(resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), this.config.wallMs + ctx.now - this.startedAt));
+    this.change(
+      resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), this.config.wallMs + ctx.now - this.startedAt),
+    );
     for (const peer of this.peers.all) peer.close();
     [this.roll, this.finding] = [undefined, { type: "resumes" }];
   }
@@ -576,6 +578,7 @@ export class Admission implements Process<AdmissionVocabulary> {
   protected objectionTo(report: Report): Objection | undefined {
     const { charter } = this.page;
     if (charter !== undefined && report.charter !== undefined) {
+      if (charter.origin.replaces.includes(report.charter.id)) return "outdatedDisk";
       if (report.charter.id !== charter.id) return "otherCluster";
       const isReplaced = idsIn(this.configurations, report.name).some((id) => id > report.diskId);
       if (report.abstains || isReplaced || isOutdated(report, this.page)) return "outdatedDisk";
@@ -583,11 +586,15 @@ export class Admission implements Process<AdmissionVocabulary> {
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
     if (!this.hasSameAddresses(report)) return "otherAddresses";
-    if (report.charter !== undefined) return this.fitsFirstState(report.charter) ? undefined : "otherState";
-    if (report.view.length === 0 || this.page.view.length === 0) return undefined;
+    if (report.charter !== undefined && !this.fitsFirstState(report.charter)) return "otherState";
+    // Two founders must have the same settings, also if the other one has decided since this one last started.
+    const isInCharter = hasDisk(report.charter?.disks ?? [], this.page.name, this.page.disk.directory);
+    if (!(isInCharter || report.view.length > 0) || this.page.view.length === 0) return undefined;
     const { origin, founders } = this.config;
-    if (report.origin.state !== origin.state) return "otherState";
-    return isSame(report.founders, founders) && isSame(report.origin, origin) ? undefined : "otherFounders";
+    if (!isSame(report.origin, origin, "terms")) return "otherState";
+    return isSame((report.charter ?? report).founders, founders) && report.origin.terms === origin.terms
+      ? undefined
+      : "otherFounders";
   }
 
   /** Whether this disk is empty, or holds exactly what a cluster's logs begin with. */
@@ -675,7 +682,10 @@ export class Admission implements Process<AdmissionVocabulary> {
     const { run, founders, address = "", isDamaged } = this.config;
     const { ban } = this.page;
     const isStranded = !isDamaged && (ban === undefined ? !this.hasLeader : ban.type === "outdated");
-    const resumption = { end: isStranded ? endOf(this.hosted!) : undefined, vote: wanted === this.roll?.id ? wanted : "" };
+    const resumption = {
+      end: isStranded ? endOf(this.hosted!) : undefined,
+      vote: wanted === this.roll?.id ? wanted : "",
+    };
     const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings };
     return Object.assign(knowledge, resumption, { run, abstains, founders, origin, address, contacts, entrants });
   }

@@ -42,7 +42,10 @@ export interface Roll {
 export function rollOf({ charter }: Page, groups: readonly number[], nodes: readonly Attendee[]): Roll | undefined {
   if (!nodes.some(({ abstains }) => abstains)) return undefined;
   // Even a disk that abstains may know of a change of members that the others have missed.
-  const rosters = mergedRosters([], nodes.flatMap((node) => node.rosters));
+  const rosters = mergedRosters(
+    [],
+    nodes.flatMap((node) => node.rosters),
+  );
   const configurations = configurationsOf({ charter, rosters }, groups);
   const ids = [...new Set(configurations.flatMap(possibleVoters))].toSorted();
   const voters = ids.flatMap((id) => nodes.find(({ diskId, end }) => diskId === id && end !== undefined) ?? []);

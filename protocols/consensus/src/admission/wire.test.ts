@@ -38,7 +38,9 @@ const knowledge = {
   disk: state,
   earlier: few(plain({ start: text, position: number })),
   view: founders,
-  charter: optional(plain<Charter>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) })),
+  charter: optional(
+    plain<Charter>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) }),
+  ),
   diskId: id,
   hasServed: flag,
   rosters: few(plain<Roster>({ group: number, initial: configuration, configuration, index: number, isCertain: flag })),

@@ -19,7 +19,13 @@ const knowledgeFields: Fields<Knowledge> = {
   diskId: text,
   hasServed: bool,
   rosters: list(
-    struct<Roster>({ group: uint, initial: configurationCodec, configuration: configurationCodec, index: uint, isCertain: bool }),
+    struct<Roster>({
+      group: uint,
+      initial: configurationCodec,
+      configuration: configurationCodec,
+      index: uint,
+      isCertain: bool,
+    }),
   ),
   sightings: list(struct({ diskId: text, state: diskStateCodec })),
 };

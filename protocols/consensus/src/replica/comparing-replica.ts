@@ -251,7 +251,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
-    if (type === "rollCall") return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking);
+    if (type === "rollCall")
+      return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking, this.config.rollCallMs);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);

@@ -13,6 +13,8 @@ export type HostErrorData =
   | { readonly code: "foundsAlone"; readonly node: string }
   /** The cluster has gone on without this data directory. A start with `rejoin` sets its data aside. */
   | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
+  /** The cluster goes on from this node's disk after a roll-back, and the node must start again for that. */
+  | { readonly code: "resumes"; readonly node: string }
   | { readonly code: "configuration"; readonly reason: string }
   /** The stored data is damaged, belongs to another member, or was written by another release. */
   | { readonly code: "unusableData"; readonly reason: string }
@@ -52,6 +54,10 @@ const CHANGE_PROBLEMS: { readonly [P in ChangeProblem]: (node: string) => string
 export const REJOIN =
   "Start the node with --rejoin (the `rejoin` option), which sets old data aside and fetches the state from the other members, or remove it from the cluster and add a new node";
 
+/** Tells the operator what it means that a cluster has resumed from disks that were rolled back. */
+export const RESUMED =
+  "Writes that were acknowledged after that disk's snapshot are lost, and revisions and fencing tokens may repeat: restart the clients";
+
 export class HostError extends Error {
   override readonly name = "HostError";
   readonly data: HostErrorData;
@@ -77,6 +83,8 @@ function describe(data: HostErrorData): string {
       return `${data.node} is set up to run alone, so it would found a second cluster if it ever lost its disk. For a cluster of several members, start it with --cluster or --join, or list all members in its \`members\` option`;
     case "directoryRejected":
       return `${data.dataDir} can never take part in the cluster again: ${data.reason}. ${REJOIN}`;
+    case "resumes":
+      return `the cluster resumes from the disk of ${data.node}, which starts again for that. ${RESUMED}`;
     case "configuration":
     case "lostData":
     case "unusableData":

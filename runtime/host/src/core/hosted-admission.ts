@@ -27,7 +27,7 @@ import type { PeerWarnings } from "@quorate/net/peer-warnings";
 import { unref } from "@quorate/net/turn";
 
 import type { DriverOptions } from "./driver.ts";
-import { HostError } from "./errors.ts";
+import { HostError, RESUMED } from "./errors.ts";
 import type { NodeGroup } from "./group/node-group.ts";
 import { HostedProcess } from "./hosted-process.ts";
 
@@ -112,7 +112,8 @@ export class HostedAdmission {
   /** Tells the process what has changed. Call this when the members have, so that it need not wait for the timer. */
   poll(): void {
     const { groups, contacts, position, logger } = this.options;
-    const host = { type: "host", groups: groups().map(viewOf), contacts: contacts() } as const;
+    const views = groups().map((group) => viewOf(group, this.standing?.verdict !== undefined));
+    const host = { type: "host", groups: views, contacts: contacts() } as const;
     const described = JSON.stringify(host, (key, value: unknown) => (key === "configuration" ? undefined : value));
     if (described !== this.described) this.tell(host);
     this.described = described;
@@ -140,8 +141,7 @@ export class HostedAdmission {
   /** Returns the reason why this node exchanges no messages with the node at a peer's address, if it knows one. */
   objectionTo(peer: NodeId): string | undefined {
     const { objection } = this.standing?.peers.find(({ name }) => name === peer) ?? {};
-    const isRestored = this.standing?.clusterId === "" && this.options.config.storedGroups.length > 0;
-    return objection && objectionText(objection, peer, isRestored);
+    return objection && objectionText(objection, peer);
   }
 
   private onStanding(standing: Standing): void {
@@ -151,9 +151,17 @@ export class HostedAdmission {
     const reason = standing.wait === undefined ? "" : waitText(standing.wait, options);
     if (reason !== this.waiting.reason)
       this.waiting = { reason, sinceMs: reason === "" ? Infinity : performance.now() };
-    if (before?.clusterId === "" && standing.clusterId !== "") {
+    const { charter, heir } = standing;
+    if (before !== undefined && before.charter === undefined && charter !== undefined) {
       const verb = standing.diskId === options.self ? "has founded" : "joins";
-      options.logger.info({ cluster: standing.clusterId }, `${options.self} ${verb} the cluster ${standing.clusterId}`);
+      options.logger.info({ cluster: charter.id }, `${options.self} ${verb} the cluster ${charter.id}`);
+    }
+    if (heir !== undefined && heir !== before?.heir) {
+      const next = options.config.resumesUnasked ? "The cluster resumes" : "quorate resume lets the cluster go on";
+      options.logger.warn(
+        { heir },
+        `most disks were rolled back. ${next} from the latest, that of ${heir}. ${RESUMED}`,
+      );
     }
     if (standing.verdict?.type === "outdated" && before?.verdict?.type !== "outdated") {
       options.logger.error(
@@ -220,16 +228,19 @@ export function errorOf(verdict: Verdict, self: NodeId, startAnew: string): Host
       return new HostError({ code: "refused", peer: verdict.peer, reason });
     }
     case "foundsAlone":
-      return new HostError({ code: "foundsAlone", node: self });
+    case "resumes":
+      return new HostError({ code: verdict.type, node: self });
   }
 }
 
-function viewOf(group: NodeGroup): GroupView {
+/** @param isStopped - Whether the group has stopped for good, so that the leader that it remembers means nothing. */
+function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
   const { id, isLeader, disks: configuration, log } = group;
   const isCommitted = log.configurationIndex <= log.commitIndex && configuration.outgoing.length === 0;
   const other = group.status().leader === undefined ? "none" : "other";
   const committed = isCommitted ? { configuration, index: log.configurationIndex } : undefined;
-  return { group: id, leader: isLeader ? "self" : other, committed };
+  const end = isStopped || other === "none" ? log.end : undefined;
+  return { group: id, leader: isLeader ? "self" : other, committed, end };
 }
 
 function outdatedText(witness: NodeId): string {
@@ -253,24 +264,24 @@ function waitText(wait: Wait, { self, config, groups }: AdmissionOptions): strin
     case "addition":
       return `${self} belongs to no cluster yet, and waits until one adds it as a member`;
     case "groups":
-      return `the disk of ${self} is not a member of ${namesOf(wait.groups)} yet. A new disk needs a majority of the members to enter it, and a new service needs all of them`;
+      return `the disk of ${self} is not a member of ${namesOf(wait.groups)} yet. A new disk needs a majority of the members to enter it, and a new service needs all voters`;
     case "lostGroups":
       return `${namesOf(wait.groups)} cannot run, because most of the disks with that data have been replaced or removed while it was switched off. Switch it off again. To use it, run quorate recover on a member that still has its data, or restore a backup into a new cluster`;
   }
 }
 
-function objectionText(objection: Objection, peer: NodeId, isRestored: boolean): string {
+function objectionText(objection: Objection, peer: NodeId): string {
   switch (objection) {
     case "otherName":
       return `another node answers at the address of ${peer}: check the addresses`;
     case "otherSeed":
-      return isRestored
-        ? `${peer} was restored from another backup, or with other settings: restore the same backup on every member`
-        : `${peer} belongs to another cluster, which has other founders or another name or token, or comes from another backup`;
+      return `${peer} belongs to a cluster with another name or token. If this node belongs there, give it the same one, and an empty directory`;
+    case "otherState":
+      return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings`;
     case "otherCluster":
       return `${peer} belongs to another cluster, which was founded separately`;
     case "otherFounders":
-      return `${peer} would found a cluster with other members: all founders need the same list`;
+      return `${peer} would found a cluster with other members or settings: all founders need the same list`;
     case "otherAddresses":
       return `${peer} lists all members at other addresses, so it seems to belong to another cluster: give all members the same list`;
     case "formerAddress":

@@ -3,7 +3,7 @@
  * passes the records and messages to the process's driver.
  */
 
-import type { Configuration } from "@quorate/consensus";
+import type { AdmittedGroup } from "@quorate/consensus/admission";
 import { type Codec, demand, type NodeId, type Reader, type Vocabulary } from "@quorate/kernel";
 
 import { Driver, type DriverOptions } from "./driver.ts";
@@ -20,8 +20,8 @@ export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
    * each member by its disk.
    */
   readonly routing?: DiskRouting | undefined;
-  /** For a replicated group, gives a log that is still empty its first members. */
-  readonly beginWith?: ((initial: Configuration) => void) | undefined;
+  /** For a replicated group, tells the log with which members it begins or resumes. */
+  readonly beginWith?: ((admitted: AdmittedGroup) => void) | undefined;
 }
 
 /** The options for a process that is not a replicated group, but has its own protocol, such as a blockchain. */
@@ -65,10 +65,10 @@ export class HostedProcess<V extends Vocabulary> {
   /**
    * Starts the process.
    * @param diskId - For a group, the id of this node's disk. Default: the node's name.
-   * @param initial - For a group, its first members, if this disk is one of them.
+   * @param admitted - For a group, what the admission process has said about its beginning.
    */
-  start(diskId: NodeId = this.driver.self, initial?: Configuration): void {
-    if (initial !== undefined) this.beginWith?.(initial);
+  start(diskId: NodeId = this.driver.self, admitted?: AdmittedGroup): void {
+    if (admitted !== undefined) this.beginWith?.(admitted);
     this.routing?.setSelf(diskId);
     this.driver.start(diskId);
   }

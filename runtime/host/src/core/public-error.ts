@@ -56,6 +56,7 @@ function ofHost(cause: HostError): Error {
       const isTemporary = data.problem === "pending" || data.problem === "notReady";
       return new QuorateError(isTemporary ? "unavailable" : "refused", message, "never", options);
     }
+    case "resumes":
     case "stopped":
       return new QuorateError("closed", message, "never", options);
     case "overloaded":

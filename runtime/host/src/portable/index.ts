@@ -4,6 +4,7 @@ export { soon, unref } from "@quorate/net/turn";
 
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "../core/backup-frames.ts";
 export type { Driver } from "../core/driver.ts";
+export { checkMajority } from "../core/group/majority-check.ts";
 export { transferLeadership } from "../core/group/transfer.ts";
 export { HostError, type HostErrorData } from "../core/errors.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";

@@ -7,7 +7,7 @@
  */
 
 import { members, traitsOf } from "@quorate/consensus";
-import { type Contact, pageCodec, type Standing } from "@quorate/consensus/admission";
+import { NO_ORIGIN, type Contact, pageCodec, type Standing } from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
@@ -233,7 +233,8 @@ export class PortableNode {
         foundsAlone: founders.length === 1,
         // Only a replicated group can take in a new storage. Any other process would go on without its records.
         mayRejoin: this.groups.length > 0,
-        replaces: [],
+        origin: NO_ORIGIN,
+        resumesUnasked: false,
         storedGroups: [],
         isDamaged: false,
         position: log.durablePosition,
@@ -279,9 +280,9 @@ export class PortableNode {
     const isFirst = this.addresses === "";
     this.connect();
     this.sessions.update(peers);
-    for (const { group, initial } of groups) {
-      const hosted = this.deferred.get(group);
-      if (this.deferred.delete(group)) hosted!.start(diskId, initial);
+    for (const admitted of groups) {
+      const hosted = this.deferred.get(admitted.group);
+      if (this.deferred.delete(admitted.group)) hosted!.start(diskId, admitted);
     }
     if (isFirst || peers.some(({ isOpen }) => isOpen)) this.wake?.();
   }

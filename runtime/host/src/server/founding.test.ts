@@ -82,6 +82,7 @@ async function withDirectory(run: (directory: string) => Promise<void>): Promise
   }
 }
 
+const ORIGIN = { state: "first", replaces: [] };
 const command = (number: number): Uint8Array => Buffer.from(`command ${number}`);
 
 for (const engine of ["raft", "paxos", "zab"] as const) {
@@ -92,7 +93,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       for (let i = 0; i < 3; i++) await group.execute(command(i));
       const founders = ["n1", "n2"];
       for (const name of founders) {
-        const member = { name, dataDir: path.join(directory, name), founders, seed: TOKEN };
+        const member = { name, dataDir: path.join(directory, name), founders, seed: TOKEN, origin: ORIGIN };
         await writeMember(member, [group.openState()]);
       }
       await stop(old.values());
@@ -147,7 +148,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       assert.equal(found.groups[0]!.engine, engine);
       assert.equal(machine.digest(), group.machine.digest());
       const alone = { name: "n9", dataDir: path.join(directory, "n9"), founders: ["n9"] };
-      await writeMember({ ...alone, seed: TOKEN }, found.groups);
+      await writeMember({ ...alone, seed: TOKEN, origin: ORIGIN }, found.groups);
       await found.close();
       const cluster = { founders: ["n9"], token: TOKEN, engine };
       const fresh = await start(directory, ["n9"], cluster);
@@ -166,7 +167,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
 test("a survivor shows that it had discarded its state", async (t) => {
   const dataDir = temporaryDirectory(t);
   const kind = () => ({ name: "journal", machine: new Journal() });
-  const member = { name: "n1", dataDir, founders: ["n1"], seed: TOKEN };
+  const member = { name: "n1", dataDir, founders: ["n1"], seed: TOKEN, origin: ORIGIN };
   await writeMember(member, [firstState(1, kind(), "raft")]);
   const directory = await DataDirectory.openExisting({ path: dataDir });
   const wal = await directory.openWal({ onDurable: () => {}, onFailure: assert.ifError }, () => {});

@@ -23,7 +23,7 @@ import {
   virtualLog,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
-import { nameOf } from "@quorate/consensus/admission";
+import { type Charter, nameOf } from "@quorate/consensus/admission";
 import { asError, encode, type NodeId } from "@quorate/kernel";
 import { DataDirectory } from "@quorate/storage";
 
@@ -31,7 +31,7 @@ import { HostError } from "../core/errors.ts";
 import { decodeRecord, groupRecordCodec } from "../core/group/records.ts";
 import { type GroupState, groupState } from "../core/group/group-state.ts";
 import { namedConfiguration } from "../core/disk-ids.ts";
-import { markFounder } from "./members/disk-standing.ts";
+import { type DataOrigin, markFounder, writeOrigin } from "./members/disk-standing.ts";
 import { readPage } from "./members/page-file.ts";
 import { ValueDirectory } from "./values/value-directory.ts";
 
@@ -41,8 +41,9 @@ export interface NewMember {
   readonly dataDir: string;
   /** The founders of the new cluster, this node included. */
   readonly founders: readonly NodeId[];
-  /** The new cluster's seed. It must depend on the state, so that members with different states refuse each other. */
   readonly seed: string;
+  /** Identifies the state, so that members with different ones refuse each other, and names the clusters that it replaces. */
+  readonly origin: DataOrigin;
 }
 
 /** Writing the new data directory pauses while more than this many bytes are waiting for the disk. */
@@ -56,7 +57,7 @@ const PENDING_BYTES = 32 << 20;
  * @throws StorageError
  */
 export async function writeMember(
-  { name, dataDir, founders, seed }: NewMember,
+  { name, dataDir, founders, seed, origin }: NewMember,
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
 ): Promise<void> {
   const directory = await DataDirectory.open({ path: dataDir, seed, nodeId: name });
@@ -79,6 +80,7 @@ export async function writeMember(
     await directory.close();
   }
   disk.check();
+  writeOrigin(dataDir, origin);
   markFounder(dataDir);
 }
 
@@ -150,8 +152,9 @@ export interface SurvivingGroup extends GroupState {
 
 export interface Survivor {
   readonly name: NodeId;
-  /** The id of the node's cluster, or "" if the directory does not know it. */
-  readonly clusterId: string;
+  readonly seed: string;
+  /** The charter of the node's cluster, if the directory knows it. */
+  readonly charter: Charter | undefined;
   readonly groups: readonly SurvivingGroup[];
   /** Ids of the processes that have data in the write-ahead log but are not among `groups`. */
   readonly others: readonly number[];
@@ -217,13 +220,14 @@ export async function readSurvivor(
     await close();
     throw error;
   }
-  const { nodeId: name } = directory.identity;
+  const { nodeId: name, seed } = directory.identity;
   const { charter, sightings = [] } = readPage(dataDir) ?? {};
   const listed = states.flatMap(({ configuration }) => members(configuration));
   const known = new Set([...listed, ...sightings.map(({ diskId }) => nameOf(diskId))]);
   return {
     name,
-    clusterId: charter?.id ?? "",
+    seed,
+    charter,
     groups: states,
     others: [...groups.keys()].filter((id) => groups.get(id) === undefined),
     members: [...known].filter((member) => member !== name).toSorted(),

@@ -40,21 +40,21 @@ export interface NodeOptions {
   /** Where to listen for peers, if not at this node's own address in `members`. */
   readonly listen?: Address | PeerPort;
   /**
-   * Stands for the settings that all members share for the cluster's whole life, such as its name. Nodes with different
-   * seeds never form a cluster, and a data directory only opens with the seed that it was created with.
+   * The operator's name or token for the cluster. Nodes with different seeds never form a cluster, and a data directory
+   * only opens with the seed that it was created with.
    */
   readonly seed?: string;
   /** Whether each member may reach the others through tunnels of its own, so that their lists of addresses differ. */
   readonly mayTunnel?: boolean;
-  /** If this cluster was recovered from a survivor of others, their ids. Their members stop when they meet this node. */
-  readonly replaces?: readonly string[];
+  /** What the founders must have in common besides their names and their data. The charter keeps it for later members. */
+  readonly terms?: string | undefined;
+  /** Whether the cluster goes on by itself after most of its disks were rolled back. Default: it waits for an operator. */
+  readonly resumesUnasked?: boolean;
   /**
    * Whether no client has ever stored anything here. If such a cluster turns out to be a second one, a node with `rejoin`
    * joins the first instead of stopping for good.
    */
   readonly isUnused?: () => boolean;
-  /** Called with the addresses of a cluster that lists this node but has another seed, while the data directory is empty. */
-  readonly onInvited?: (addresses: readonly string[]) => void;
   /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;

@@ -3,7 +3,7 @@
  * connections, and hosts the replicated groups that share them. See docs/internals/tours/host.md for a tour.
  */
 
-import type { PeerStanding, Standing } from "@quorate/consensus/admission";
+import type { Origin, PeerStanding, Standing } from "@quorate/consensus/admission";
 import { messageOf, type NodeId, type Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
@@ -142,7 +142,12 @@ export class Node {
 
   /** The id that the cluster drew when it was founded, or "" while this node belongs to no cluster. */
   get clusterId(): string {
-    return this.standing?.clusterId ?? "";
+    return this.standing?.charter?.id ?? "";
+  }
+
+  /** What the cluster has begun with, or else what this node would found one with. */
+  get origin(): Origin {
+    return this.standing?.charter?.origin ?? this.admission.origin;
   }
 
   /** What the admission process has last decided. It is undefined before the start. */
@@ -184,7 +189,10 @@ export class Node {
   /** The settings that members exchange in the handshake, to detect mismatches. */
   get settings(): readonly SharedSetting[] {
     const { settings = [], founders } = this.options;
-    return [...settings, ...foundingEngines(this.groups, founders?.includes(this.name) ?? true)];
+    return [
+      ...settings,
+      ...foundingEngines(this.groups, founders?.includes(this.name) ?? true, this.origin.state !== ""),
+    ];
   }
 
   /** Messages about settings that differ between a peer and this node, one per setting. */
@@ -209,6 +217,11 @@ export class Node {
   private viewOf({ id }: NodeGroup): NodeView {
     const { name, options, health, admission } = this;
     return { name, dataDir: options.dataDir, stalledMs: health.stalledMs, admissionFault: admission.faultOf(id) };
+  }
+
+  /** Lets the cluster go on from the disk of `Standing.heir`, if there is one. Acknowledged writes may be lost. */
+  resumeCluster(): void {
+    this.admission.process?.tell({ type: "resume" });
   }
 
   /** Replaces the certificates for connections between nodes. TLS cannot be switched on or off. */

@@ -70,7 +70,7 @@ export class ProcessTable {
       const admitted = standing?.groups.find(({ group }) => group === id);
       if (admitted === undefined) continue;
       this.deferred.delete(hosted);
-      hosted.start(standing!.diskId, admitted.initial);
+      hosted.start(standing!.diskId, admitted);
     }
   }
 

@@ -58,7 +58,7 @@ export class TestGroup<Result> {
     );
     this.group = group;
     this.hosted = hosted;
-    hosted.start("n1", initialConfiguration({ voters: ["n1"] }));
+    hosted.start("n1", { group: group.id, initial: initialConfiguration({ voters: ["n1"] }), isResumed: false });
   }
 
   /** Makes commands and linearizable reads wait, as if there were no quorum, until the test lets them proceed. */

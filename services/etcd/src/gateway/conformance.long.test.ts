@@ -69,7 +69,13 @@ suite("the etcd gateway passes the suite for gateways", () => {
     createMachine: () => new EtcdStore(),
     start: async ({ node, group, machine, timeoutMs, clock }) => {
       const members = new Map([["n1", { peerUrls: ["http://n1:2380"], clientUrls: [] }]]);
-      const options = { node, group, store: machine, members, requestTimeoutMs: timeoutMs };
+      const options = {
+        node,
+        group,
+        store: machine,
+        founding: () => ({ founders: members, salt: "" }),
+        requestTimeoutMs: timeoutMs,
+      };
       const server = new EtcdServer({ ...options, settings: defaultsOf(table), requestClock: clock });
       const address = await server.listen({ host: "127.0.0.1", port: 0 });
       return { address, connect: () => Promise.resolve(new Client(address)), close: () => server.close(0) };

@@ -33,7 +33,7 @@ test("the example of the README runs", async () => {
   const store = new EtcdStore();
   const group = node.replicate({ id: 1, name: "etcd", machine: store });
 
-  const server = new EtcdServer({ node, group, store, settings, members });
+  const server = new EtcdServer({ node, group, store, settings, founding: () => ({ founders: members, salt: "" }) });
   // The example of the README ends here.
   await node.start();
   const { host, port } = await server.listen({ host: "127.0.0.1", port: 0 });

@@ -1,25 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { foundingToken, idSources } from "./founders.ts";
+import { foundingOf, foundingTerms } from "./founders.ts";
+
+const EMPTY = { state: "", replaces: [], terms: "" };
 
 function at(host: string, isSecure = false) {
   return ["a", "b"].map((name, index) => ({ name, host, port: 2380 + index, isSecure }));
 }
 
-test("ids do not depend on the addresses that one node has for the founders", () => {
-  assert.deepEqual(idSources("quorate", at("10.0.0.1")), idSources("quorate", at("proxy")));
+test("a cluster that was founded with etcd's flags has the ids of its URLs, and any other those of its names", () => {
+  const terms = foundingTerms(at("h", true));
+  assert.deepEqual(foundingOf(["a", "b"], { ...EMPTY, terms }).founders.get("b")?.peerUrls, ["https://h:2381"]);
+  assert.deepEqual(foundingOf(["a", "b"], EMPTY).founders.get("b")?.peerUrls, ["b"]);
 });
 
-test("a cluster that was founded with etcd's flags has the ids of its URLs and token", () => {
-  const founders = at("h", true);
-  const { members, clusterToken } = idSources(foundingToken("t@1", founders.toReversed()), founders);
-  assert.equal(clusterToken, "t@1");
-  assert.deepEqual(members.get("b")?.peerUrls, ["https://h:2381"]);
+test("founders with other URLs have other terms, whatever their order", () => {
+  const terms = [at("h"), at("h").toReversed(), at("i"), at("h", true)].map(foundingTerms);
+  assert.equal(new Set(terms).size, 3);
 });
 
-test("founders with other URLs have another token, which is never too long", () => {
-  const tokens = [at("h"), at("i"), at("h", true)].map((founders) => foundingToken("t", founders));
-  assert.equal(new Set(tokens).size, 3);
-  for (const length of [100, 101]) assert.ok(foundingToken("t".repeat(length), at("h", true)).length <= 128);
+test("a cluster that was restored or has resumed gets another id, by which clients notice that", () => {
+  const origins = [EMPTY, { ...EMPTY, state: "backup" }, { ...EMPTY, replaces: ["former"] }];
+  assert.equal(new Set(origins.map((origin) => foundingOf(["a"], origin).salt)).size, 3);
 });

@@ -53,7 +53,7 @@ export interface Member {
   readonly address: Address;
 }
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> &
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "founding" | "settings"> &
   Partial<EtcdSettings>;
 
 export class TestCluster {
@@ -93,7 +93,14 @@ export class TestCluster {
         const store = new EtcdStore();
         const group = node.replicate({ ...own, machine: store });
         const settings = { ...defaultsOf(table), ...this.options };
-        const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
+        const server = new EtcdServer({
+          settings,
+          node,
+          group,
+          store,
+          founding: () => ({ founders: members, salt: "" }),
+          ...this.options,
+        });
         return { group, store, server, close: () => server.close(0) };
       },
       { name, members: addresses, dataDir: path.join(directory, name) },

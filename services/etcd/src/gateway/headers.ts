@@ -14,10 +14,11 @@ export class Headers {
   private readonly memberList: Identity;
   private readonly term: () => number;
   /**
-   * Cache of the encoded cluster id and member id. It is rebuilt if the member id changes, which can happen when a node
+   * Cache of the encoded cluster id and member id. It is rebuilt if either changes, which can happen when a node
    * becomes a member.
    */
   private identity: Uint8Array = new Uint8Array();
+  private clusterId = "";
   private memberId = "";
 
   constructor(memberList: Identity, term: () => number) {
@@ -34,11 +35,11 @@ export class Headers {
   /** Returns the header with its ids already encoded, for responses that have a hand-written encoder. */
   encodedAt(revision: number): EncodedHeader {
     const { clusterId, self } = this.memberList;
-    if (self.id !== this.memberId) {
+    if (self.id !== this.memberId || clusterId !== this.clusterId) {
       const writer = new Writer();
       writeIdentity(writer, clusterId, self.id);
       this.identity = writer.finish();
-      this.memberId = self.id;
+      [this.clusterId, this.memberId] = [clusterId, self.id];
     }
     return { identity: this.identity, revision, raftTerm: this.term() };
   }

@@ -26,7 +26,7 @@ function memberListOf(self: string, founders: ReadonlyMap<string, MemberUrls>, t
     if (address === "") return founders.get(node);
     return { peerUrls: [`http://${address}`], clientUrls: [`http://${address}/client`] };
   };
-  const memberList = new MemberList({ self, founders, token, group, urlsOf });
+  const memberList = new MemberList({ self, founding: () => ({ founders, salt: "" }), token, group, urlsOf });
   const become = (next: Listed): void => {
     members = next;
     configuration = {};

@@ -31,10 +31,17 @@ export interface KnownMember extends MemberUrls {
   readonly isLearner: boolean;
 }
 
-export interface MemberListOptions {
-  readonly self: NodeId;
+export interface Founding {
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly founders: ReadonlyMap<NodeId, MemberUrls>;
+  /** Goes into the cluster's id, so that clients notice when the cluster has gone back in time. It is "" if it never has. */
+  readonly salt: string;
+}
+
+export interface MemberListOptions {
+  readonly self: NodeId;
+  /** Called whenever the members have changed. An empty node learns the real founders only when it has joined. */
+  readonly founding: () => Founding;
   readonly token: string;
   readonly group: { readonly members: readonly Member[]; readonly log: Pick<Group<unknown>["log"], "configuration"> };
   /**
@@ -47,19 +54,21 @@ const NOWHERE: MemberUrls = { peerUrls: [], clientUrls: [] };
 const NOTE = "#";
 
 export class MemberList {
-  readonly clusterId: string;
   private readonly options: MemberListOptions;
   /** The configuration from which {@link members} and {@link self} were last computed. */
   private seen: unknown;
   private known: readonly KnownMember[] = [];
-  private own: KnownMember;
+  private own: KnownMember | undefined;
+  private founders: Founding["founders"] = new Map();
+  private id = "";
 
   constructor(options: MemberListOptions) {
     this.options = options;
-    const { founders, token, self } = options;
-    const ids = [...founders.values()].map((urls) => padded(foundersId(urls, token))).toSorted();
-    this.clusterId = hex(firstEightBytes(Buffer.from(ids.join(""), "hex")));
-    this.own = this.describe({ node: self, part: "voter", address: "" });
+  }
+
+  get clusterId(): string {
+    this.look();
+    return this.id;
   }
 
   /** Members ordered by id. */
@@ -71,7 +80,7 @@ export class MemberList {
   /** This node as a member, even before it has joined. The same object is returned until the configuration changes. */
   get self(): KnownMember {
     this.look();
-    return this.own;
+    return this.own!;
   }
 
   /**
@@ -79,22 +88,30 @@ export class MemberList {
    * compute that id themselves.
    */
   addressOf({ node, id }: Pick<KnownMember, "node" | "id">, address: string): string {
+    this.look();
     const isDerived = this.derivedId(node) === id;
     return isDerived ? address : address + NOTE + id;
   }
 
   private look(): void {
-    const { group, founders, self } = this.options;
+    const { group, founding, token, self } = this.options;
     const { configuration } = group.log;
     if (configuration === this.seen) return;
     this.seen = configuration;
+    const { founders, salt } = founding();
+    this.founders = founders;
+    const ids = [...founders.values()].map((urls) => padded(foundersId(urls, token))).toSorted();
+    this.id = hex(firstEightBytes(Buffer.concat([Buffer.from(ids.join(""), "hex"), Buffer.from(salt)])));
     const told = [...founders.keys()].map((node) => ({ node, part: "voter", address: "" }) as const);
     // A node that is joining has no member list yet, so it lists the founders instead.
     const listed = group.members.length === 0 ? told : group.members;
     this.known = listed
       .map((member) => this.describe(member))
       .toSorted((a, b) => (padded(a.id) < padded(b.id) ? -1 : 1));
-    this.own = this.known.find(({ node }) => node === self) ?? this.own;
+    this.own =
+      this.known.find(({ node }) => node === self) ??
+      this.own ??
+      this.describe({ node: self, part: "voter", address: "" });
   }
 
   private describe({ node, part, address }: Pick<Member, "node" | "part" | "address">): KnownMember {
@@ -119,8 +136,8 @@ export class MemberList {
   }
 
   private derivedId(node: NodeId): string {
-    const { founders, token } = this.options;
-    const urls = founders.get(node);
+    const { token } = this.options;
+    const urls = this.founders.get(node);
     return urls === undefined ? hex(firstEightBytes(node + token)) : foundersId(urls, token);
   }
 }

@@ -34,7 +34,7 @@ import { HttpService } from "./http.ts";
 import { JsonGateway } from "./json/json-gateway.ts";
 import { ETCD_METHODS, ETCD_NAMES } from "./json/json-methods.ts";
 import { limitsOf, MESSAGE_OVERHEAD } from "./limits.ts";
-import { type MemberUrls, MemberList } from "./members.ts";
+import { type Founding, type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics/metrics.ts";
 import type { Denials } from "./operations.ts";
 import { registerAdministration } from "./administration.ts";
@@ -46,8 +46,8 @@ export interface EtcdServerOptions {
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly settings: MemberSettings;
-  /** Initial URLs of the founders, from which their ids are computed. */
-  readonly members: ReadonlyMap<NodeId, MemberUrls>;
+  /** Returns what the ids of the cluster and its founders are computed from. */
+  readonly founding: () => Founding;
   /**
    * Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. By
    * default, founders keep their initial URLs, and other members have only a peer URL.
@@ -299,14 +299,14 @@ function reportSpace(capacity: Capacity, { node, group, store }: EtcdServerOptio
 }
 
 /** The default for `urlsOf`: founders keep their initial URLs, and other members have only a peer URL. */
-function urlsFrom(founders: ReadonlyMap<NodeId, MemberUrls>): NonNullable<EtcdServerOptions["urlsOf"]> {
+function urlsFrom(founding: () => Founding): NonNullable<EtcdServerOptions["urlsOf"]> {
   return (name, address) => {
-    if (address === "") return founders.get(name);
+    if (address === "") return founding().founders.get(name);
     return { peerUrls: [`http://${address}`], clientUrls: [] };
   };
 }
 
 function memberListOf(options: EtcdServerOptions, token: string): MemberList {
-  const { node, group, members: founders, urlsOf = urlsFrom(founders) } = options;
-  return new MemberList({ self: node.name, founders, token, group, urlsOf });
+  const { node, group, founding, urlsOf = urlsFrom(founding) } = options;
+  return new MemberList({ self: node.name, founding, token, group, urlsOf });
 }

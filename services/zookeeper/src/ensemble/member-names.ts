@@ -20,6 +20,11 @@ export function nextName(id: number, removed: readonly NodeId[], like: NodeId = 
   return unusedName(givenName(like).replace(/\d*$/, `${id}`), removed);
 }
 
+/** Returns the name that a server gets if it is removed under this one, and added again. */
+export function nameAfter(name: NodeId): NodeId {
+  return `${givenName(name)}+${Number(name.split("+")[1] ?? 1) + 1}`;
+}
+
 /** Whether two names differ only in their numbers. */
 export function isNumberedLike(name: NodeId, like: NodeId): boolean {
   const id = serverId(name);

@@ -214,7 +214,7 @@ export class Routines {
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
     const strangers = (this.host.node.standing?.peers ?? [])
-      .filter(({ objection }) => objection === "otherSeed")
+      .filter(({ objection }) => objection === "otherCluster")
       .map(({ name }) => serverId(name))
       .filter((id) => participants.some((server) => server.id === id));
     if (strangers.length <= participants.length / 2) return;

@@ -7,10 +7,10 @@ import { HttpPort, json, type Route, router } from "@quorate/http";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { inProperties } from "@quorate/testkit/platform";
 
-import { foundingPlace } from "../compat/place.ts";
+import { placeOf } from "../compat/place.ts";
 import { readZooConfig, type ZooConfig } from "../compat/zoo-config.ts";
 import { adoptTree, fetchLaterTree, OFFER, offerRoute } from "./adoption.ts";
-import { convert, markConverted, parseToken, readConverted } from "./conversion.ts";
+import { convert, markConverted, readConverted } from "./conversion.ts";
 import { filesUpTo, REAL_SERVERS, writeFiles } from "./files.fixture.ts";
 
 const HOST = "127.0.0.1";
@@ -30,9 +30,9 @@ async function prepare(t: TestContext, changes: object = {}) {
   const holder = configure(t, 2, 22);
   const { machine, state } = await readConverted(holder, assert.fail);
   const founders = [1, 2, 3].map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
-  const clusterToken = `converted-16-0-${state.hash}-zookeeper`;
+  const origin = { state: `converted-16-0-${state.hash}`, terms: "" };
   const groups = [{ lastIndex: 1, leader: null }];
-  const status = { name: "2", reason: "", clusterToken, founders, members: founders, removed: [], met: [], groups };
+  const status = { origin, founders, groups };
   const routes = new Map<string, Route>([
     ["/status", { method: "GET", answer: () => json(200, { ...status, ...changes }) }],
     [OFFER, offerRoute(holder, machine)],
@@ -40,9 +40,10 @@ async function prepare(t: TestContext, changes: object = {}) {
   const port = new HttpPort({ handler: router({ routes: () => routes }) });
   t.after(() => port.close());
   const config = configure(t, 1, 20, (await port.listen({ host: HOST, port: 0 })).port);
-  const start = () => convert(config, foundingPlace(config), assert.fail);
-  const zxidAtStart = async (): Promise<number> => parseToken((await start()).clusterToken)!.state.zxid;
-  return { holder, config, place: await start(), zxidAtStart };
+  const place = { ...placeOf(config), clusterToken: "quorate" };
+  const zxidAtStart = async (): Promise<number> => (await convert(config, place, assert.fail)).zxid;
+  await zxidAtStart();
+  return { holder, config, place, zxidAtStart };
 }
 
 test("a server keeps a fetched tree when it restarts, until ZooKeeper's files change", async (t) => {
@@ -69,8 +70,8 @@ test("a server that has had a leader does not hand out its tree", async (t) => {
 });
 
 test("the state of an ensemble with other founders or groups does not count", async (t) => {
-  const clusterToken = `converted-16-0-ab-zookeeper-groups-${"0".repeat(16)}`;
-  for (const changes of [{ founders: [{ name: "2", peer: `${HOST}:11` }] }, { clusterToken }]) {
+  const origin = { state: "converted-16-0-ab", terms: "group.1=1:2:3" };
+  for (const changes of [{ founders: [{ name: "2", peer: `${HOST}:11` }] }, { origin }]) {
     const { config, place } = await prepare(t, changes);
     assert.equal(await fetchLaterTree(config, place, signal), undefined);
   }

@@ -5,18 +5,18 @@
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { json as readJson } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 
 import { type PeerLogin, readPage } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 
-import { queryStates, type ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import type { ConfiguredServer } from "../ensemble/configured-servers.ts";
 import { requestAt } from "../ensemble/election-port.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { chooseState, compareStates, type ConvertedState } from "./choice.ts";
-import { loadTree, parseToken, unconvertedFiles, writeConverted } from "./conversion.ts";
+import { type Founder, loadTree, parseState, stateIn, unconvertedFiles, writeConverted } from "./conversion.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readSnapshotFile } from "./snapshot-file.ts";
 import { exportTree } from "./transfer.ts";
@@ -34,6 +34,41 @@ export interface FetchedTree {
   readonly tree: ImportedTree;
   /** The id of the charter that this server had when it chose the tree, if it had one. */
   readonly charterId: string | undefined;
+}
+
+/** What another server's status says about the data with which it has begun. */
+export interface Beginning {
+  readonly id: number;
+  /** It is undefined if the server has not begun with ZooKeeper's data. */
+  readonly state: ConvertedState | undefined;
+  readonly hasLeader: boolean;
+  /** Whether the server has the same founders and quorum groups as this one. */
+  readonly isPartner: boolean;
+}
+
+/** The part of a node's status that is read here. */
+interface Status {
+  readonly origin: { readonly state: string; readonly terms: string };
+  readonly founders: readonly { readonly name: string }[];
+  readonly groups: readonly { readonly leader: string | null }[];
+}
+
+/** Asks the other servers what they have begun with. Those that do not answer are left out. */
+export async function queryBeginnings(config: ZooConfig, place: Founder): Promise<readonly Beginning[]> {
+  const namesOf = ({ founders }: Founder | Status): string =>
+    founders
+      .map(({ name }) => name)
+      .toSorted()
+      .join();
+  const ask = async (server: ConfiguredServer): Promise<readonly Beginning[]> => {
+    // The cast is unchecked, but any other answer throws below, and is treated as no answer.
+    const status = (await readJson(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
+    const { origin, groups } = status;
+    const isPartner = !server.isObserver && namesOf(status) === namesOf(place) && origin.terms === place.terms;
+    return [{ id: server.id, state: parseState(origin.state), hasLeader: groups[0]!.leader !== null, isPartner }];
+  };
+  const others = config.servers.filter(({ id }) => id !== config.id);
+  return (await Promise.all(others.map((server) => ask(server).catch(() => [])))).flat();
 }
 
 /** Returns the route at which a server offers its converted tree, until it has had a leader. */
@@ -58,13 +93,14 @@ export function offerRoute(config: ZooConfig, store: ZooKeeperStore): Route {
  */
 export async function fetchLaterTree(
   config: ZooConfig,
-  place: ServerPlacement,
+  place: Founder,
   signal: AbortSignal,
 ): Promise<FetchedTree | undefined> {
   const { charter, view = [] } = readPage(place.dataDir) ?? {};
-  const reports = await queryStates(config, place);
+  const partners = (await queryBeginnings(config, place)).filter(({ isPartner }) => isPartner);
+  const reports = new Map(partners.flatMap(({ id, state }) => (state ? [[`${id}`, state] as const] : [])));
   const state = chooseState({
-    own: parseToken(place.clusterToken)!.state,
+    own: stateIn(place.dataDir)!,
     founders: place.founders.length,
     hasCharter: charter !== undefined,
     partners: (charter?.disks ?? view).map(({ name }) => name),
@@ -89,7 +125,7 @@ export async function fetchLaterTree(
  * and changes nothing if the choice of that tree no longer holds.
  * @throws StorageError
  */
-export async function adoptTree(config: ZooConfig, place: ServerPlacement, fetched: FetchedTree): Promise<boolean> {
+export async function adoptTree(config: ZooConfig, place: Founder, fetched: FetchedTree): Promise<boolean> {
   // The node kept running during the transfer. If it has stored a charter since, it may have voted.
   if (readPage(place.dataDir)?.charter?.id !== fetched.charterId) return false;
   const converted = loadTree(fetched.tree, fetched.state);

@@ -1,7 +1,7 @@
 /**
  * Decides with whose data a converted ensemble begins. Servers that were stopped under load have different last
- * transactions, but the founders of a cluster must begin with the same state. The state is part of their cluster token, so
- * only servers with equal states accept each other. A server that sees a later state than its own therefore fetches it,
+ * transactions, but the founders of a cluster must begin with the same state. The state's id is in their charter, so
+ * only servers with equal states found one together. A server that sees a later state than its own therefore fetches it,
  * and starts again with that.
  *
  * **No committed write is lost.** A server's state is never earlier than its own files, and a cluster needs a majority of

@@ -1,15 +1,15 @@
 /**
  * Converts ZooKeeper's files (`version-2`) into a node's data directory, and back, while no server runs.
  *
- * Each founder converts its own files. Its cluster token names the resulting state, so only servers with equal states accept
- * each other. choice.ts explains how servers with different states come to agree on one.
+ * Each founder converts its own files. The result is its first state, so only servers with equal states found an
+ * ensemble together. choice.ts explains how servers with different states come to agree on one.
  */
 
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
-import { firstState, seedOf, readSurvivor, writeMember } from "@quorate/host";
+import { firstState, readOrigin, readSurvivor, writeMember } from "@quorate/host";
 import { encode } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
 import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
@@ -25,22 +25,22 @@ import { importedSessions } from "./imported-sessions.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { exportTree, loadCommands } from "./transfer.ts";
 
-/** Prefix of the cluster token of an ensemble that was converted from ZooKeeper's data. */
-export const CONVERTED = "converted-";
-const TOKEN = new RegExp(`^${CONVERTED}([\\da-f]+)-(\\d+)-([\\da-f]+)-(.*)`);
+/** The id of a first state that was converted from ZooKeeper's data. It has the zxid, the epoch and the hash. */
+const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
 /** What a conversion needs to know about a server that founds the new cluster. */
-interface Founder {
+export interface Founder {
   readonly name: string;
   readonly dataDir: string;
   readonly clusterToken: string;
+  readonly terms: string;
   readonly founders: readonly { readonly name: string }[];
 }
 
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
 const REPLACED = "quorate.replaced";
-/** Name of the file in a founder's data directory that has its cluster token, and says which files it has converted. */
-const ORIGIN = "converted";
+/** Name of the file in a founder's data directory that says which files it has converted. */
+const SOURCES = "converted";
 
 /** A tree in the form in which a cluster begins with it. */
 export interface Converted {
@@ -74,25 +74,22 @@ function parseList({ files }: Readonly<Record<string, unknown>>): readonly unkno
 }
 
 /**
- * Converts ZooKeeper's files into the data directory of a founding server, unless that has been done. Resolves to `place`
- * with the cluster token of the directory.
+ * Converts ZooKeeper's files into the data directory of a founding server, unless that has been done. Resolves to the
+ * state in that directory.
  * @param warn - Is told of snapshots that were passed over.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
-export async function convert<ServerPlacement extends Founder>(
+export async function convert(
   config: ZooConfig,
-  place: ServerPlacement,
+  place: Founder,
   warn: (text: string) => void,
-): Promise<ServerPlacement> {
-  const origin = readSmallFile(path.join(place.dataDir, ORIGIN), ({ files, clusterToken }) => {
-    return typeof clusterToken === "string" ? { files, clusterToken } : undefined;
-  });
+): Promise<ConvertedState> {
+  const sources = readSmallFile(path.join(place.dataDir, SOURCES), ({ files }) => ({ files }));
   // Keep the directory, because it may have another server's tree, and the server may have voted for that.
-  if (typeof origin === "object" && origin.files === fingerprintOf(config, place)) {
-    return { ...place, clusterToken: origin.clusterToken };
+  if (typeof sources !== "object" || sources.files !== fingerprintOf(config, place)) {
+    await writeConverted(config, place, await readConverted(config, warn), "keep");
   }
-  const converted = await readConverted(config, warn);
-  return { ...place, clusterToken: await writeConverted(config, place, converted, "keep") };
+  return stateIn(place.dataDir)!;
 }
 
 /**
@@ -140,7 +137,7 @@ export function loadTree(tree: ImportedTree, { zxid, epoch }: Omit<ConvertedStat
 }
 
 /**
- * Writes a founder's data directory, and resolves to its cluster token.
+ * Writes a founder's data directory.
  * @param former - What becomes of a directory that exists. One that is kept gets another name.
  * @throws StorageError
  */
@@ -149,30 +146,29 @@ export async function writeConverted(
   place: Founder,
   { machine, state }: Converted,
   former: "keep" | "delete",
-): Promise<string> {
-  const { name, dataDir } = place;
-  const clusterToken = `${CONVERTED}${state.zxid.toString(16)}-${state.epoch}-${state.hash}-${plainToken(place)}`;
+): Promise<void> {
+  const { name, dataDir, clusterToken: seed } = place;
+  const origin = { state: `converted-${state.zxid.toString(16)}-${state.epoch}-${state.hash}`, replaces: [] };
   const fresh = `${dataDir}.tmp`;
   fs.rmSync(fresh, { recursive: true, force: true });
   const founders = place.founders.map((founder) => founder.name);
   const first = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
-  await writeMember({ name, dataDir: fresh, founders, seed: seedOf(founders, clusterToken) }, [first]);
-  writeSmallFile(path.join(fresh, ORIGIN), { files: fingerprintOf(config, place), clusterToken });
+  await writeMember({ name, dataDir: fresh, founders, seed, origin }, [first]);
+  writeSmallFile(path.join(fresh, SOURCES), { files: fingerprintOf(config, place) });
   const aside = fs.existsSync(dataDir) ? setAside(dataDir) : undefined;
   move(fresh, dataDir);
   if (aside !== undefined && former === "delete") fs.rmSync(aside, { recursive: true });
-  return clusterToken;
 }
 
-/** Splits the cluster token of a conversion into its state and the token that the ensemble would otherwise have. */
-export function parseToken(token: string): { readonly state: ConvertedState; readonly plain: string } | undefined {
-  const [, zxid = "", epoch, hash = "", plain] = TOKEN.exec(token) ?? [];
-  if (plain === undefined) return undefined;
-  return { state: { zxid: Number.parseInt(zxid, 16), epoch: Number(epoch), hash }, plain };
+/** Returns the state that a first state's id stands for, or undefined if it does not come from a conversion. */
+export function parseState(id: string = ""): ConvertedState | undefined {
+  const [, zxid = "", epoch, hash] = STATE_ID.exec(id) ?? [];
+  return hash === undefined ? undefined : { zxid: Number.parseInt(zxid, 16), epoch: Number(epoch), hash };
 }
 
-function plainToken({ clusterToken }: Founder): string {
-  return parseToken(clusterToken)?.plain ?? clusterToken;
+/** Returns the state that a conversion has written into a directory, if one has. */
+export function stateIn(dataDir: string): ConvertedState | undefined {
+  return parseState(readOrigin(dataDir)?.state);
 }
 
 /** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
@@ -182,7 +178,14 @@ function fingerprintOf(config: ZooConfig, place: Founder): string {
     return `${path.basename(file)} ${size} ${mtimeMs}`;
   });
   const founders = place.founders.map(({ name }) => name);
-  const facts = [files.toSorted(), founders.toSorted(), plainToken(place), config.engine, config.hasOldTtlNodes];
+  const facts = [
+    files.toSorted(),
+    founders.toSorted(),
+    place.clusterToken,
+    place.terms,
+    config.engine,
+    config.hasOldTtlNodes,
+  ];
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex");
 }
 

@@ -76,6 +76,8 @@ export interface GroupStatus {
   readonly lastIndex: Index;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
+  /** On the leader, the members that have answered it within the last election timeout. Empty on the others. */
+  readonly followers: readonly NodeId[];
   /** The cluster version recorded in the log. `supportedVersion` is the highest one that this release supports. */
   readonly version: number;
   readonly supportedVersion: number;
@@ -329,7 +331,10 @@ export class Group<Result> {
    */
   async reconfigure(
     changes: readonly MembershipChange[],
-    { timeoutMs = DEFAULT_TIMEOUT_MS, basedOn }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
+    {
+      timeoutMs = DEFAULT_TIMEOUT_MS,
+      basedOn,
+    }: { readonly timeoutMs?: number; readonly basedOn?: Index | undefined } = {},
   ): Promise<readonly Member[]> {
     const ofDisks = changes.map((change) => withDiskIds(this.disks, change));
     const response = await this.ask({ type: "reconfigure", changes: ofDisks, basedOn }, timeoutMs);
@@ -338,7 +343,8 @@ export class Group<Result> {
   }
 
   /**
-   * Asks these members whether they can serve clients, until `needed` of them can. It takes up to three seconds if some are down.
+   * Asks these members whether they can serve clients, until `needed` of them can. If some are down, that takes up to three
+   * seconds, or two election timeouts if those are longer.
    * @throws HostError `rejected` or `timeout`.
    */
   async rollCall(
@@ -534,6 +540,7 @@ export class Group<Result> {
       lastIndex,
       voters,
       learners,
+      followers: log.peers.filter(({ active }) => active).map(({ node }) => node),
       version: execution.settings.version,
       supportedVersion: execution.supported,
       fault: this.fault,

@@ -111,7 +111,9 @@ export function hostGroup<Result>(
 ): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
   const { id, name, machine, engine = "raft" } = options;
   const log = virtualLog(engine, { voters: [] }, options.log ?? {});
-  const config = { ...REPLICA_DEFAULTS, ...options.replica };
+  // A member counts as absent only when it has been silent for long enough to lose its leadership, too.
+  const rollCallMs = 2 * (options.log?.electionMs ?? 0);
+  const config = { ...REPLICA_DEFAULTS, rollCallMs, ...options.replica };
   const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
   const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });
@@ -145,7 +147,9 @@ export function hostGroup<Result>(
     transport: routing,
     routing,
     // Choose the first candidate by the group's id, so that the leaders of new groups are spread over the members.
-    beginWith: (initial) => log.beginWith(initial, initial.voters[(id - 1) % initial.voters.length]),
+    beginWith: ({ initial, isResumed }) => {
+      if (initial !== undefined) log.beginWith(initial, initial.voters[(id - 1) % initial.voters.length], isResumed);
+    },
     turn: node.turn,
     onOutput: (output: ReplicaOutput) => {
       if (output.type === "configuration") node.onMembers(output.committed);

@@ -39,6 +39,11 @@ export class NamedLog {
     return this.log.lastIndex;
   }
 
+  /** The term and the index of the last entry that this node has without a gap. */
+  get end(): VirtualLog["end"] {
+    return this.log.end;
+  }
+
   /** Indexes of the entries that the disk has lost and that no other member has resent yet. */
   get damaged(): ReadonlySet<Index> | undefined {
     return this.log.damaged;

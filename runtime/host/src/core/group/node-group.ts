@@ -20,12 +20,13 @@ const FIELDS = [
   "hasLostState",
   "idleMs",
 ] as const;
-const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex"] as const;
+const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex", "end"] as const;
 /** The methods that the main thread forwards to a group in a worker thread. */
 export const METHODS = [
   "read",
   "transfer",
   "reconfigure",
+  "rollCall",
   "replaceDisk",
   "move",
   "checkpoint",

@@ -5,6 +5,7 @@
  *     JOINS         The directory is meant for a cluster that exists, so it must not found one.
  *     INDEPENDENT   The node belongs to no cluster but its own. It leaves INIT to its service, such as a consortium's chain.
  *     REJECTED      The cluster has gone on without this directory. The file contains the reason.
+ *     origin.json   The first state that a restore, a recovery or a conversion has written, and the clusters that it replaces.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  *
  * The node deletes the first two as soon as it belongs to a cluster, unless it is independent.
@@ -13,13 +14,23 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { DataDirectory, INIT_NAME, isLockName, replaceFile, syncDirectorySync } from "@quorate/storage";
+import type { Origin } from "@quorate/consensus/admission";
+import {
+  DataDirectory,
+  INIT_NAME,
+  isLockName,
+  readSmallFile,
+  replaceFile,
+  syncDirectorySync,
+  writeSmallFile,
+} from "@quorate/storage";
 
 import { HostError } from "../../core/errors.ts";
 
 const JOINS = "JOINS";
 const INDEPENDENT = "INDEPENDENT";
 const REJECTED = "REJECTED";
+const ORIGIN = "origin.json";
 const SET_ASIDE = "set-aside-";
 
 /** Durably allows the node of a directory to found a cluster, once. */
@@ -37,6 +48,26 @@ export function isMarkedFounder(dataDir: string): boolean {
 /** Takes back {@link markFounder}, once there is nothing left to found. */
 export function unmarkFounder(dataDir: string): void {
   fs.rmSync(path.join(dataDir, INIT_NAME), { force: true });
+}
+
+/** The part of a cluster's origin that comes with its data. */
+export type DataOrigin = Omit<Origin, "terms">;
+
+export function writeOrigin(dataDir: string, { state, replaces }: DataOrigin): void {
+  writeSmallFile(path.join(dataDir, ORIGIN), { state, replaces });
+}
+
+/**
+ * Returns what a restore, a recovery or a conversion has recorded about a directory, or undefined if it began empty.
+ * @throws HostError if the file and its copy are damaged.
+ */
+export function readOrigin(dataDir: string): DataOrigin | undefined {
+  const file = path.join(dataDir, ORIGIN);
+  const origin = readSmallFile(file, ({ state, replaces }) => {
+    return typeof state === "string" && Array.isArray(replaces) ? { state, replaces: replaces.map(String) } : undefined;
+  });
+  if (origin !== "damaged") return origin;
+  throw new HostError({ code: "unusableData", reason: `${file} is damaged: copy it from another founder` });
 }
 
 /** Durably records whether the node is independent, so that `quorate init` knows what is left to found. */

@@ -6,6 +6,8 @@
 import {
   type AdmissionMessage,
   admissionMessageCodec,
+  NO_ORIGIN,
+  type Origin,
   type Standing,
   type Verdict,
 } from "@quorate/consensus/admission";
@@ -21,6 +23,7 @@ import {
   isMarkedFounder,
   isMarkedJoiner,
   markIndependent,
+  readOrigin,
   rejectDirectory,
   setAsideIfRejected,
   unmark,
@@ -48,6 +51,8 @@ export interface Surroundings extends Pick<
 export class NodeAdmission {
   /** The running process. It is undefined before {@link start}. */
   process: HostedAdmission | undefined;
+  /** What a cluster would begin with if this directory founded one. {@link prepare} reads it. */
+  origin: Origin = NO_ORIGIN;
   private readonly options: NodeOptions;
   private readonly node: Surroundings;
   private pageFile: PageFile | undefined;
@@ -82,6 +87,7 @@ export class NodeAdmission {
     const { logger } = this.node;
     const aside = this.mayRejoin ? await setAsideIfRejected(this.options.dataDir) : undefined;
     if (aside !== undefined) logger.warn(`the rejected data was moved to ${aside}`);
+    this.origin = { ...NO_ORIGIN, ...readOrigin(this.options.dataDir), terms: this.options.terms ?? "" };
     this.hasFormerLog = await checkFormerLogs(this.options, logger);
   }
 
@@ -199,7 +205,7 @@ export class NodeAdmission {
   private configOf(storedGroups: readonly number[]): AdmissionOptions["config"] {
     const { options } = this;
     const { run, addresses } = this.node;
-    const { name, dataDir, seed = "", replaces = [], founding = "all" } = options;
+    const { name, dataDir, seed = "", resumesUnasked = false, founding = "all" } = options;
     const founders = (options.founders ?? [...options.members.keys()]).toSorted();
     return {
       run,
@@ -212,7 +218,9 @@ export class NodeAdmission {
       founding: founding === "init" && storedGroups.length > 0 ? "majority" : founding,
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
-      replaces,
+      // A damaged disk runs no group, so its first state does not matter.
+      origin: this.damage === undefined ? this.origin : NO_ORIGIN,
+      resumesUnasked,
       storedGroups,
       isDamaged: this.damage?.type === "log",
       position: this.position,
@@ -222,14 +230,12 @@ export class NodeAdmission {
   private onStanding(standing: Standing): void {
     const { options, node } = this;
     this.wake();
-    if (standing.clusterId !== "" && this.watchingInit !== undefined) {
+    if (standing.charter !== undefined && this.watchingInit !== undefined) {
       clearInterval(this.watchingInit);
       this.watchingInit = undefined;
       if (options.isIndependent !== true) unmark(options.dataDir);
     }
     if (standing.met.length > 0 && node.wal() !== undefined) markHasPeers(options);
-    const others = standing.invitation.filter(({ name }) => name !== options.name).map(({ address }) => address);
-    if (standing.invitation.length > 0) options.onInvited?.(others);
     node.onStanding(standing);
   }
 }

@@ -1,6 +1,6 @@
 /** The calls between `ThreadProcesses` in the main thread and `ThreadNode` in a worker thread. */
 
-import type { Configuration } from "@quorate/consensus";
+import type { AdmittedGroup } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
 import type { GroupState } from "../../core/group/group-state.ts";
@@ -27,7 +27,7 @@ export interface Slice {
 export interface ToThread {
   recover(id: number, record: Uint8Array): void;
   defer(id: number): void;
-  start(id: number, diskId: NodeId | undefined, initial: Configuration | undefined): void;
+  start(id: number, diskId: NodeId | undefined, admitted: AdmittedGroup | undefined): void;
   stop(id: number): void;
   closeFiles(id: number): Promise<void>;
   /** Reports that the first `count` records that the process has written since its start are durable. */

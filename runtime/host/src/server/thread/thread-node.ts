@@ -188,7 +188,7 @@ export class ThreadNode implements ServiceNode {
     return {
       recover: (id, record) => hosted.get(id)!.recover(record),
       defer: (id) => hosted.get(id)!.defer(),
-      start: (id, diskId, initial) => hosted.get(id)!.start(diskId, initial),
+      start: (id, diskId, admitted) => hosted.get(id)!.start(diskId, admitted),
       stop: (id) => hosted.get(id)!.stop(),
       closeFiles: (id) => hosted.get(id)!.close(),
       durable: (id, count) => hosted.get(id)!.onDurable(count),

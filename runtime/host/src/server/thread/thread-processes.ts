@@ -175,7 +175,7 @@ export class ThreadProcesses {
       recover: (record) => far.tell("recover", id, new Uint8Array(record)),
       recovered: () => this.poll(),
       defer: () => far.tell("defer", id),
-      start: (diskId, initial) => far.tell("start", id, diskId, initial),
+      start: (diskId, admitted) => far.tell("start", id, diskId, admitted),
       stop: () => {
         far.tell("stop", id);
         if (links.delete(id) && links.size === 0) this.options.onStopped();

@@ -12,15 +12,15 @@ import { bytes, type Codec, type NodeId, oneOf, struct, text, uint, union } from
 import { differencesOf, type SharedSetting, sharedSettingsCodec } from "./shared-settings.ts";
 
 /** Versions of the frames and messages that this build supports. */
-export const OLDEST_VERSION = 5;
-export const NEWEST_VERSION = 5;
+export const OLDEST_VERSION = 6;
+export const NEWEST_VERSION = 6;
 
 /** The first bytes of a hello. */
 export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeAt(0));
 
 export interface Identity {
   readonly node: NodeId;
-  /** Stands for the settings that all members of a cluster share. */
+  /** The operator's name or token for the cluster. */
   readonly seed: string;
   /** The random id of the node's present start. */
   readonly run: string;

@@ -42,11 +42,21 @@ export function differencesOf([self, own]: Holder, [peer, theirs]: Holder): read
  * group is skipped if this node is still joining it or if it has switched protocols. In both cases its protocol comes
  * from the log, not from the settings.
  * @param isFounder - Whether the node's settings list it as a founder. Its groups have no members before the founding.
+ * @param isRestored - Whether the protocols came with a first state. An empty disk cannot have those in its settings, so
+ *   they are listed under another name, and compared only among the members that have the state.
  */
-export function foundingEngines(groups: readonly NodeGroup[], isFounder: boolean): readonly SharedSetting[] {
+export function foundingEngines(
+  groups: readonly NodeGroup[],
+  isFounder: boolean,
+  isRestored: boolean,
+): readonly SharedSetting[] {
   return groups
-    .filter((group) => group.generation.number === 1 && (isFounder || group.members.length > 0))
+    .filter((group) => group.generation.number === 1 && ((isFounder && !isRestored) || group.members.length > 0))
     .map(({ name, generation }) => {
-      return { name: `--consensus for ${name}`, value: generation.engine, isFixed: true };
+      return {
+        name: `--consensus for ${isRestored ? "the restored " : ""}${name}`,
+        value: generation.engine,
+        isFixed: true,
+      };
     });
 }

@@ -114,7 +114,10 @@ test("a new cluster begins with the values of a stopped node, and a closed group
   for (let n = 0; n < 100; n++) await former.group.execute(write(n, 80));
   await former.node.stop();
   const survivor = await readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
-  await writeMember({ name: "n1", dataDir, founders: ["n1"], seed: "b" }, survivor.groups);
+  await writeMember(
+    { name: "n1", dataDir, founders: ["n1"], seed: "b", origin: { state: "first", replaces: [] } },
+    survivor.groups,
+  );
   await survivor.close();
   assert.ok(fs.statSync(databases(dataDir)[0]!).size > 80 * VALUE_BYTES);
   const member = await started(t, dataDir, { seed: "b" });
