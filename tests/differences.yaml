@@ -109,6 +109,10 @@ etcd:
   - case: ids of members and cluster
     original: follow from the peer URLs
     quorate: the same if `quorate etcd` created the cluster; otherwise they follow from the names
+  - case: all members are restored from volume snapshots of different times
+    original: serves again with a majority
+    source: 3.5.16, measured
+    quorate: "[serves again](../operating/backup.md#after-restoring-volume-snapshots) once every voter is up, under a new cluster id"
   - case: a member of several that starts with an empty disk, without having been removed and added
     original: exits
     quorate: rejoins under its name and id, unless `QUORATE_REJOIN` is `false`
@@ -268,6 +272,10 @@ zookeeper:
     original: "votes at once, unless `db.autocreate=false`"
     source: "3.9.5, the administrator's guide"
     quorate: is an observer until it has caught up
+  - case: all servers are restored from snapshots of different times
+    original: serves again with any majority
+    source: 3.9.4, measured
+    quorate: "[serves again](../operating/backup.md#after-restoring-volume-snapshots) once every participant is up"
   - case: an access control list has an address in an unusual form
     original: keeps its text; accepts leading zeros in IPv4
     source: "3.9.4, `IPAuthenticationProvider.java`"

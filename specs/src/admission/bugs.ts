@@ -480,7 +480,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   planted(
     "resumes-on-own-word",
     "the heir acts only when all voters have voted for its roll (admission-A11)",
-    ["I10"],
+    ["I10", "I6"],
     ResumesOnOwnWord,
     { twins: 1 },
   ),

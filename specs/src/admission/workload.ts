@@ -37,7 +37,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I6", sentence: "no stranger, copy or younger cluster makes an intact member stop" },
   { name: "admission-I7", sentence: "data is set aside only after every group has committed its replacement" },
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
-  { name: "admission-I9", sentence: "a disk with a first state runs only in a cluster that began with that state" },
+  { name: "admission-I9", sentence: "a disk with a first state belongs only to a cluster that began with that state" },
   { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
 ];
 
@@ -190,7 +190,13 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
 
   persisted(node: NodeId, { stored }: MachineVocabulary["Record"]): void {
     if (stored.type !== "page") return;
-    const { rosters, sightings } = stored.page;
+    const { rosters, sightings, charter, disk } = stored.page;
+    const taken = [disk, ...(charter?.disks ?? [])].map(({ directory }) => directory);
+    for (const { volume } of charter === undefined ? [] : this.truth.sites) {
+      const { state } = volume.restored?.origin ?? charter!.origin;
+      if (state === charter!.origin.state || !taken.includes(volume.page?.disk.directory ?? "")) continue;
+      this.fail("admission-I9", `${volume.page!.name} has ${state}, but is in a cluster of ${charter!.origin.state}`);
+    }
     for (const ids of [
       sightings.map(({ diskId }) => diskId),
       ...rosters.map(({ configuration }) => configuration.removed),
@@ -270,14 +276,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     const { truth, run } = this;
     const { volume, standing } = host;
     const { diskId, isFirstDisk } = standing!;
-    const { id: clusterId, founders, disks, origin, resumedMs } = standing!.charter!;
+    const { id: clusterId, founders, disks, resumedMs } = standing!.charter!;
     if (volume.isCopy) return;
-    if ((volume.restored?.origin ?? origin).state !== origin.state) {
-      this.fail(
-        "admission-I9",
-        `${diskId} has ${volume.restored!.origin.state}, but runs in a cluster of ${origin.state}`,
-      );
-    }
     const key = `${clusterId} ${diskId}`;
     if ((this.holders.get(key) ?? volume) !== volume) this.fail("admission-I3", `a second disk acts as ${diskId}`);
     this.holders.set(key, volume);

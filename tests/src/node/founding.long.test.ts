@@ -212,7 +212,8 @@ test("an added member whose --join names only a removed member waits after losin
     await change(cluster.http("n2"), "remove", "n1");
     await cluster.process("n1").ended();
     await wipe(cluster, "n4");
-    const n4 = cluster.launchAdded("n4", cluster.peer("n1"), ["--rejoin"]);
+    cluster.launchAdded("n4", cluster.peer("n1"), ["--rejoin"]);
+    const n4 = cluster.process("n4");
     await n4.until("n4 says why it waits", () => n4.stdout.includes("put present members there"));
     await n4.killed();
     cluster.launchAdded("n4", `${cluster.peer("n1")},${cluster.peer("n2")}`, ["--rejoin"]);

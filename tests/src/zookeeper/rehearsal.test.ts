@@ -9,7 +9,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { inProperties } from "@quorate/testkit/platform";
 
 import { rehearseConversion } from "../../../apps/cli/dist/zookeeper/commands.js";
-import { foundingPlace, readZooConfig, rehearse } from "../../../services/zookeeper/dist/index.js";
+import { placeOf, readZooConfig, rehearse } from "../../../services/zookeeper/dist/index.js";
 import { REAL_SERVERS, writeFiles } from "../../../services/zookeeper/dist/migration/files.fixture.js";
 
 type Terminal = Parameters<typeof rehearseConversion>[3];
@@ -70,5 +70,8 @@ test("a rehearsal reads a copy in place of the directories in zoo.cfg, and needs
 
 test("a rehearsal fails if the converted server would reject writes", async (t) => {
   const config = readZooConfig(prepare(t).file);
-  await assert.rejects(rehearse(config, foundingPlace(config), 1000, assert.fail), /set QUORATE_ZOOKEEPER_BYTES/);
+  await assert.rejects(
+    rehearse(config, { ...placeOf(config), clusterToken: "quorate" }, 1000, assert.fail),
+    /set QUORATE_ZOOKEEPER_BYTES/,
+  );
 });

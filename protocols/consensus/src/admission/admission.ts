@@ -367,9 +367,10 @@ export class Admission implements Process<AdmissionVocabulary> {
   protected yieldToSuccessor(ctx: Ctx, { id }: Charter): void {
     for (const report of this.reports) {
       if (!report.origin.replaces.includes(id) || !this.peers.get(report.name)!.isMember(ctx.now)) continue;
-      // A cluster that lists this member may be one that has just resumed. Keep the data until that has worked.
-      if (!listsMember(report, ctx.self, undefined)) this.finding = { type: "recovered", peer: report.name };
-      else if (report.hasServed && this.page.isEntered) this.finding = { type: "replaced" };
+      const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
+      if (!isAwaited) this.finding = { type: "recovered", peer: report.name };
+      // The successor awaits this member's next disk. Keep the data until it has served, and really reaches this node.
+      else if (report.hasServed && report.answers === "" && this.page.isEntered) this.finding = { type: "replaced" };
     }
   }
 
