@@ -383,7 +383,6 @@ export class RunningNode {
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
       logDir: settings.logDir,
-      oldDataPrefix: settings.oldDataPrefix,
       // Only whole files of the log can be deleted, so a short log needs small files.
       segmentBytes: Math.min(settings.checkpointBytes, REPLICA_DEFAULTS.checkpointBytes),
       rejoin: settings.rejoin,

@@ -37,6 +37,7 @@ export {
   markFounder,
   markJoiner,
   readOrigin,
+  rejectDirectory,
   setAsideIfRejected,
   unmarkFounder,
 } from "./server/members/disk-standing.ts";

@@ -3,13 +3,11 @@ export { type Rehearsal, rehearse } from "./migration/rehearsal.ts";
 export { hexOf, readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";
 export {
-  asidePrefix,
   convert,
   convertBack,
   markConverted,
   mendConverted,
   parseState,
-  setAside,
   stateIn,
   unconvertedFiles,
 } from "./migration/conversion.ts";

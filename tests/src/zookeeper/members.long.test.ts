@@ -335,7 +335,7 @@ test("a participant that misses the first query of a reconfig counts for the quo
   assert.deepEqual([code, queries], [0, 2]);
 });
 
-test("a member with 0.0.0.0 in its line is queried at the host that the others connect to", async (t) => {
+test("a member with 0.0.0.0 in its line counts for the quorum", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
   await ensemble.start(...SETTINGS);

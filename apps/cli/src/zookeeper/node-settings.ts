@@ -6,7 +6,7 @@
 import { RenewableTls } from "@quorate/net";
 import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
-import { asidePrefix, type FromZooConfig, type ServerPlacement, translate, type ZooConfig } from "@quorate/zookeeper";
+import { type FromZooConfig, type ServerPlacement, translate, type ZooConfig } from "@quorate/zookeeper";
 
 export type Place = ServerPlacement & Pick<CompleteSettings, "clusterToken" | "isJoiner">;
 
@@ -25,10 +25,9 @@ export function settingsReader(
   hooks: Hooks,
 ): () => CompleteSettings {
   const { members: cluster, ...placed } = place;
-  const { dataDir } = place;
   const lines = new Map(zooConfig.servers.map((server) => [server.id, server]));
   const { flags, presets, listeners, compared, addressOf } = translate(zooConfig, lines);
-  refuseIncomplete(dataDir);
+  refuseIncomplete(place.dataDir);
   const given = nodeSettings(
     { flags, presets, environment: process.env },
     { listeners: { ...listeners, sharesPeerPort: false }, hostTls: zooConfig.quorumTls },
@@ -38,7 +37,6 @@ export function settingsReader(
   const settings: CompleteSettings = {
     ...given,
     ...placed,
-    oldDataPrefix: asidePrefix(dataDir),
     // With groups and weights, the voters are fixed, so a founder that is missing now could never be entered later.
     founding: zooConfig.groups === undefined ? "majority" : "all",
     cluster,

@@ -10,7 +10,7 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
-import { HostError, readPage } from "@quorate/host";
+import { HostError, readPage, rejectDirectory, setAsideIfRejected } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import { readSavedCluster, saveCluster } from "@quorate/server";
 import { nodeTable, reasonOf, resolveSettings, ServerError } from "@quorate/server/settings";
@@ -33,7 +33,6 @@ import {
   parseState,
   placeOf,
   queryBeginnings,
-  setAside,
   stateIn,
   unconvertedFiles,
   type ZooConfig,
@@ -65,8 +64,8 @@ class Overtaken extends Error {
 
 /** Returns the cluster token. `zoo.cfg` has no key for it, so it can only come from the environment. */
 export function tokenOf(): string {
-  return resolveSettings({ clusterToken: nodeTable.clusterToken }, { flags: {}, environment: process.env }).values
-    .clusterToken;
+  const { clusterToken } = nodeTable;
+  return resolveSettings({ clusterToken }, { flags: {}, environment: process.env }).values.clusterToken;
 }
 
 export class ZooKeeperProcess {
@@ -108,7 +107,7 @@ export class ZooKeeperProcess {
           terminal.warn(`quorate: ${error.message}; the server tries again`);
           await pause(BIND_MS - REJOIN_MS, { signal });
         } else if (error instanceof Overtaken) await this.adopt(place, error);
-        else this.leave(place, error);
+        else await this.leave(place, error);
       }
     }
   }
@@ -128,8 +127,7 @@ export class ZooKeeperProcess {
     const savedName = memberName(config.id, saved?.members.map(({ name }) => name) ?? []);
     const place = placeOf(config, identity?.nodeId ?? savedName ?? nextName, saved);
     const mayFound = saved !== undefined || newer !== undefined || mayBeginEmpty(config);
-    if (!mayFound)
-      this.report(`without the file ${INITIALIZE}, this server founds no ensemble, since db.autocreate is false`);
+    if (!mayFound) this.report(`this server founds nothing without the file ${INITIALIZE}: db.autocreate is false`);
     return { ...place, clusterToken: saved?.clusterToken ?? tokenOf(), founders: mayFound ? place.founders : [] };
   }
 
@@ -145,8 +143,7 @@ export class ZooKeeperProcess {
     const led = (await queryBeginnings(config, place)).find(({ hasLeader }) => hasLeader);
     if (led !== undefined && led.state === undefined) throw beganWithout(config);
     const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
-    if (isLate && own !== undefined)
-      this.report(`the others have begun with another state, and this server's is now in ${setAside(dataDir)}`);
+    if (isLate && own !== undefined) await this.setAside(dataDir, "the others have begun with another state");
     const hasJoined = own === undefined && readPage(dataDir)?.charter !== undefined;
     if (isLate || hasJoined || !founders.some((founder) => founder.name === name)) return { ...place, isJoiner: true };
     this.report(`this server begins with ${describeState(await convert(config, place, (text) => this.report(text)))}`);
@@ -205,13 +202,9 @@ export class ZooKeeperProcess {
     const isConverted = parseState(readPage(dataDir)?.charter?.origin.state) !== undefined;
     if (!isConverted && unconvertedFiles(config).length > 0) throw beganWithout(config);
     markConverted(config);
-    const founders = place.founders.length > 0 ? place.founders : placeOf(config).founders;
-    saveCluster(dataDir, {
-      ...place,
-      founders,
-      services: ["zookeeper"],
-      consensus: new Map([["zookeeper", config.engine]]),
-    });
+    const { founders } = placeOf(config);
+    const consensus = new Map([["zookeeper", config.engine]]);
+    saveCluster(dataDir, { ...place, founders, services: ["zookeeper"], consensus });
     rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
   }
 
@@ -222,9 +215,8 @@ export class ZooKeeperProcess {
     for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
       const led = (await queryBeginnings(this.config, place)).find(({ hasLeader }) => hasLeader);
       if (led !== undefined && !isDeepStrictEqual(led.state, own) && !hasEnded()) {
-        return onFatal(
-          new ServerError({ code: "passing", reason: `server ${led.id} has a leader, and another state` }),
-        );
+        const reason = `server ${led.id} has a leader, and another state`;
+        return onFatal(new ServerError({ code: "passing", reason }));
       }
       if (led !== undefined) continue;
       const fetched = await fetchLaterTree(this.config, place, signal).catch((error: unknown) => {
@@ -238,7 +230,7 @@ export class ZooKeeperProcess {
    * Prepares the node's next start after an error.
    * @throws the same error, or one in ZooKeeper's terms, if the server must stop instead.
    */
-  private leave({ name, dataDir }: Place, error: unknown): void {
+  private async leave({ name, dataDir }: Place, error: unknown): Promise<void> {
     const code = error instanceof ServerError ? error.data.code : undefined;
     const cause = error instanceof ServerError ? error.cause : error;
     if (cause instanceof HostError && cause.data.code === "lostData" && this.config.groups !== undefined) {
@@ -247,9 +239,12 @@ export class ZooKeeperProcess {
     if (code === "passing") return this.terminal.warn(`quorate: ${reasonOf(error)}; the server starts again`);
     if (code !== "removed") throw error;
     this.nextName = nameAfter(name);
-    this.terminal.warn(
-      `quorate: server ${name} was removed, and waits to be added again; its directory is now ${setAside(dataDir)}`,
-    );
+    await this.setAside(dataDir, `server ${name} was removed, and waits to be added again`);
+  }
+
+  private async setAside(dataDir: string, reason: string): Promise<void> {
+    rejectDirectory(dataDir, reason);
+    this.report(`${reason}; its data is now in ${await setAsideIfRejected(dataDir)}`);
   }
 }
 

@@ -154,10 +154,9 @@ test("a node takes the place of a member that was added by its address only", as
   );
 });
 
-test("the name of a founder, a removed member or a member with another address is rejected", async (t) => {
+test("the name of a removed member, or of a member with another address is rejected", async (t) => {
   const member = new FakeMember();
   await member.listen(t);
-  await assert.rejects(member.join("n1").joining, /^ServerError: n1: founded the cluster/);
   await assert.rejects(member.join("old").joining, /was removed from the cluster, and names cannot be reused/);
   member.add(listed("n4", "127.0.0.1:9001"));
   await assert.rejects(member.join("n4").joining, /was added at 127\.0\.0\.1:9001, but its peer port is 7561/);

@@ -31,11 +31,6 @@ export interface JoinOptions extends WaitOptions {
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
   readonly request: RequestOptions;
-  /**
-   * Whether the node may join under the name of one of the cluster's initial members, as it must if that member has
-   * lost its disk.
-   */
-  readonly mayRejoin?: boolean;
   /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
   readonly joinAs?: string | undefined;
   /** Whether the members answer HTTP requests on their peer ports, as those inside an application do. */
@@ -84,16 +79,10 @@ export function isInformed({ reason, groups }: NodeReport): boolean {
 
 /** Decides how to continue, given the report of a member at `http`. */
 async function proceed(report: NodeReport, http: string, options: JoinOptions): Promise<Step> {
-  const { self, request, mayRejoin = false, joinAs } = options;
+  const { self, request, joinAs } = options;
   const { name, port } = self;
   const refuse = (reason: string) => new ServerError({ code: "node", node: name, reason });
-  const founders = report.founders.map((founder) => founder.name);
   const own = report.members.find((member) => givenName(member.name) === name);
-  if (own !== undefined && founders.includes(own.name) && !mayRejoin) {
-    throw refuse(
-      `founded the cluster of ${report.name}: start it with --rejoin if it has lost its disk; a new node needs another name, or etcdctl member remove and member add first`,
-    );
-  }
   if (own !== undefined) {
     if (parseAddress(own.peer)?.port !== port) {
       throw refuse(
@@ -105,7 +94,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     return isHalfAdded ? addSelf(http, options) : { type: "done", value: report };
   }
   const unstarted = await unstartedMemberFor(self, report.members);
-  const inLog = unusedName(name, [...founders, ...report.removed]);
+  const inLog = unusedName(name, report.removed);
   if (unstarted === undefined && inLog !== name) {
     throw refuse(
       "was removed from the cluster, and names cannot be reused: choose another, or run etcdctl member add first",

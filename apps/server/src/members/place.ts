@@ -39,16 +39,14 @@ export async function findPlace(
   options: WaitOptions,
 ): Promise<CompleteSettings | undefined> {
   const { name, host, portOf, peerListener, dataDir } = settings;
-  const mayRejoin = canRejoin(settings);
   const kept = CLUSTER_FILES.flatMap((file) => copiesOf(file.name));
-  const aside = mayRejoin ? await setAsideIfRejected(dataDir, kept) : undefined;
+  const aside = canRejoin(settings) ? await setAsideIfRejected(dataDir, kept) : undefined;
   if (aside !== undefined) options.onWait(`a new copy of its data; the rejected one is now in ${aside}`);
   if (settings.membership !== "joining") return settings;
   const cluster = await join({
     self: { name, host: peerListener?.host ?? host, port: portOf(PEER) },
     contacts: settings.join,
     request: requestOf(settings),
-    mayRejoin,
     joinAs: settings.joinAs || undefined,
     sharesPeerPort: peerListener !== undefined,
     ...options,

@@ -71,8 +71,6 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly checksRemovals?: boolean;
   /** A directory outside the data directory for the write-ahead log. See `NodeOptions`. */
   readonly logDir?: string | undefined;
-  /** The start of the paths to which the command moves outdated data directories. The node deletes the oldest of them. */
-  readonly oldDataPrefix?: string | undefined;
 }
 
 type ResolvedNode = Resolved<NodeSettings>;

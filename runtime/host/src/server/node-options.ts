@@ -73,8 +73,6 @@ export interface NodeOptions {
   readonly disk?: Disk | undefined;
   /** Maximum size of a file of the log, in bytes. Default 64 MiB. */
   readonly segmentBytes?: number;
-  /** The start of the paths to which the caller moves outdated data directories. The node deletes the oldest of them. */
-  readonly oldDataPrefix?: string | undefined;
   readonly tls?: PeerTls | HostTls | undefined;
   /**
    * If disk writes or the event loop repeatedly take longer than this, the node counts as slow and hands over its

@@ -388,7 +388,7 @@ export class Node {
       this.state = "running";
       if (!this.abstains) for (const id of this.processes.hosted.keys()) this.processes.start(id);
       this.quorumWatch.start();
-      void deleteOldData(this, options, () => this.isStopped);
+      void deleteOldData(this, path, () => this.isStopped);
       if (this.wal !== undefined) this.scrub.start(this.wal);
       this.health.start((slow) => this.onHealth(slow));
       return address;

@@ -41,14 +41,14 @@ async function deletedBy(t: TestContext, configuration: Configuration, fault = "
   const node = { name: "n1", groups, logger: createLogger("n1", "silent"), confirmedFaultOf };
   // The clean-up's own timer does not keep the process running.
   const alive = setInterval(() => {}, 1000);
-  await deleteOldData(node, { dataDir, oldDataPrefix: path.join(dataDir, "own-") }, () => asked > groups.length);
+  await deleteOldData(node, dataDir, () => asked > groups.length);
   clearInterval(alive);
   return ALL.filter((name) => !fs.existsSync(path.join(dataDir, name)));
 }
 
 test("a member that has rejoined keeps the latest two copies of each kind", async (t) => {
   for (const configuration of [VOTER, LEARNER]) {
-    assert.deepEqual(await deletedBy(t, configuration), ["set-aside-1", "before-recovery-c", "own-1"]);
+    assert.deepEqual(await deletedBy(t, configuration), ["set-aside-1", "before-recovery-c"]);
   }
 });
 

@@ -37,24 +37,19 @@ export interface Rejoining<Group extends Configured> {
   confirmedFaultOf(group: Group): Promise<string>;
 }
 
-export interface OldDataOptions {
-  readonly dataDir: string;
-  /** The start of the paths of further old copies, for a caller that moves the whole data directory away. */
-  readonly oldDataPrefix?: string | undefined;
-}
-
 /**
  * Waits until the member has rejoined, and then deletes all but the latest copies. Call it once at each start, since
  * copies are made only while the node does not run. It never rejects.
  */
 export async function deleteOldData<Group extends Configured>(
   node: Rejoining<Group>,
-  { dataDir, oldDataPrefix }: OldDataOptions,
+  dataDir: string,
   isStopped: () => boolean,
 ): Promise<void> {
-  const prefixes = [path.join(dataDir, "set-aside-"), path.join(dataDir, "before-recovery-"), oldDataPrefix ?? []];
   try {
-    const surplus = (await Promise.all(prefixes.flat().map(surplusOf))).flat();
+    const surplus = (
+      await Promise.all(["set-aside-", "before-recovery-"].map((prefix) => surplusOf(dataDir, prefix)))
+    ).flat();
     if (surplus.length === 0) return;
     while (!isStopped() && !(await hasRejoined(node))) await pause(LOOK_MS, { isBackground: true });
     for (const directory of surplus) {
@@ -67,11 +62,10 @@ export async function deleteOldData<Group extends Configured>(
   }
 }
 
-/** Returns the directories whose paths begin with `prefix`, except for the latest ones. */
-async function surplusOf(prefix: string): Promise<readonly string[]> {
-  const parent = path.dirname(prefix);
+/** Returns the subdirectories whose names begin with `prefix`, except for the latest ones. */
+async function surplusOf(parent: string, prefix: string): Promise<readonly string[]> {
   const entries = await fs.readdir(parent, { withFileTypes: true });
-  const own = entries.filter((entry) => entry.isDirectory() && entry.name.startsWith(path.basename(prefix)));
+  const own = entries.filter((entry) => entry.isDirectory() && entry.name.startsWith(prefix));
   // Order by the time of the last change, because the name of a recovery's copy does not tell its age.
   const dated = await Promise.all(
     own.map(async ({ name }) => {

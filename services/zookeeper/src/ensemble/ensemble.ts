@@ -190,7 +190,6 @@ export class Ensemble {
 
   private get local(): LocalServer {
     const { host, group, store } = this;
-    const peers = new Map(this.members.map((member) => [member.name, member]));
-    return { id: serverId(host.node.name)!, group, store, tls: host.requestTls(), peers };
+    return { id: serverId(host.node.name)!, group, store, tls: host.requestTls() };
   }
 }

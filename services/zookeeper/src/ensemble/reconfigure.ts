@@ -7,8 +7,6 @@ import type { RequestOptions } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { type Group, HostError } from "@quorate/host";
-import type { NodeId } from "@quorate/kernel";
-import type { Address } from "@quorate/net";
 
 import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
@@ -29,8 +27,6 @@ export interface LocalServer {
   readonly group: Group<StoreResult>;
   readonly store: ZooKeeperStore;
   readonly tls: RequestOptions | undefined;
-  /** The addresses at which this server connects to the members, by name. */
-  readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
 /**
@@ -84,24 +80,21 @@ export async function writeServers(
 }
 
 /**
- * Returns the numbers of the servers that are running. A member that is to get a new address keeps listening at its old
- * one until it restarts, so the old address is tried first.
+ * Returns the numbers of the servers that are running. Members answer a roll call. A server that still waits to be added
+ * cannot, so it is asked at its election port, unless its line has `0.0.0.0`, which would lead to this machine.
  */
 async function runningOf(
-  { id: self, store, tls, peers }: LocalServer,
+  { group, tls }: LocalServer,
   servers: readonly ConfiguredServer[],
 ): Promise<readonly number[]> {
-  const present = serversIn(store.configuration);
-  const answersAt = (line: ConfiguredServer): Promise<boolean> => {
-    // Replace a wildcard host with the member's known address, because a request to `0.0.0.0` would reach this machine.
-    const name = hasWildcards([line]) ? memberName(line.id, [...peers.keys()]) : undefined;
-    const { host } = (name === undefined ? undefined : peers.get(name)) ?? line;
-    return isRunning({ ...line, host }, tls);
-  };
+  const members = group.members.map(({ node }) => node);
+  const names = servers.flatMap(({ id }) => memberName(id, members) ?? []);
+  const { absent } = await group.rollCall(names, Math.min(names.length, (servers.length >> 1) + 1), CHANGE_MS);
+  const present = names.filter((name) => !absent.includes(name));
   const answers = servers.map(async (server) => {
-    const member = present.find(({ id }) => id === server.id) ?? server;
-    const runs = server.id === self || (await answersAt(member));
-    return runs || (member !== server && (await answersAt(server))) ? [server.id] : [];
+    const runs =
+      memberName(server.id, present) !== undefined || (!hasWildcards([server]) && (await isRunning(server, tls)));
+    return runs ? [server.id] : [];
   });
   return (await Promise.all(answers)).flat();
 }

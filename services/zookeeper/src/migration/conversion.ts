@@ -222,15 +222,10 @@ export async function convertBack(config: ZooConfig, directory: string): Promise
 }
 
 /** Renames a directory that is no longer used. Returns its new path. */
-export function setAside(directory: string): string {
-  const aside = `${asidePrefix(directory)}${Date.now()}`;
+function setAside(directory: string): string {
+  const aside = `${directory}.old-${Date.now()}`;
   move(directory, aside);
   return aside;
-}
-
-/** The start of every path to which {@link setAside} moves a directory. */
-export function asidePrefix(directory: string): string {
-  return `${directory}.old-`;
 }
 
 function move(from: string, to: string): void {
