@@ -1,11 +1,10 @@
 import type { Service } from "@quorate/service";
 
-import { settings, type ZooKeeperSettings } from "./settings.ts";
+import { GROUP, settings, type ZooKeeperSettings } from "./settings.ts";
 
 /** ZooKeeper's client protocol: a tree of nodes with sessions and watches. */
 export const zookeeper: Service<ZooKeeperSettings> = {
-  name: "zookeeper",
-  groupId: 2,
+  ...GROUP,
   engines: ["zab", "raft", "paxos"],
   ports: [
     { name: "zookeeper", offset: 3, description: "ZooKeeper clients" },

@@ -1,5 +1,8 @@
 import { file, oneOf, type Setting, type SettingTable, toggle, wholeNumber } from "@quorate/service/settings";
 
+/** The name and the id of the service's replicated group. */
+export const GROUP = { name: "zookeeper", groupId: 2 } as const;
+
 export interface ZooKeeperSettings {
   readonly zookeeperTickMs: number;
   readonly zookeeperMinSessionMs: number;

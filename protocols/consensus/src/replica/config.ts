@@ -52,7 +52,7 @@ export const REPLICA_DEFAULTS: ReplicaConfig = Object.freeze({
   windowBytes: 16 << 20,
   waitingReads: 100_000,
   retryMs: 500,
-  rollCallMs: 0,
+  rollCallMs: 1000,
   applyBytes: 1 << 20,
   checkpointBytes: 64 << 20,
   keepBytes: 16 << 20,

@@ -213,10 +213,8 @@ export class Routines {
    */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
-    const strangers = (this.host.node.standing?.peers ?? [])
-      .filter(({ objection }) => objection === "otherCluster")
-      .map(({ name }) => serverId(name))
-      .filter((id) => participants.some((server) => server.id === id));
+    const others = (this.host.node.standing?.peers ?? []).filter(({ objection }) => objection === "otherCluster");
+    const strangers = participants.map(({ id }) => id).filter((id) => others.some(({ name }) => serverId(name) === id));
     if (strangers.length <= participants.length / 2) return;
     const reason = `the servers ${strangers.join(", ")} have formed a different ensemble: stop them, delete their "quorate" directories, and start them after this server`;
     this.options.onFatal(new ZooConfigError(reason));

@@ -16,7 +16,7 @@ import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from 
 
 import { ZooConfigError } from "../compat/config-error.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
-import { zookeeper } from "../service.ts";
+import { GROUP } from "../settings.ts";
 import { sessionCodec } from "../state/results.ts";
 import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
 import type { ConvertedState } from "./choice.ts";
@@ -152,7 +152,7 @@ export async function writeConverted(
   const fresh = `${dataDir}.tmp`;
   fs.rmSync(fresh, { recursive: true, force: true });
   const founders = place.founders.map((founder) => founder.name);
-  const first = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
+  const first = firstState(GROUP.groupId, { name: GROUP.name, machine }, config.engine);
   await writeMember({ name, dataDir: fresh, founders, seed, origin }, [first]);
   writeSmallFile(path.join(fresh, SOURCES), { files: fingerprintOf(config, place) });
   const aside = fs.existsSync(dataDir) ? setAside(dataDir) : undefined;
@@ -197,7 +197,7 @@ function fingerprintOf(config: ZooConfig, place: Founder): string {
 export async function convertBack(config: ZooConfig, directory: string): Promise<string> {
   const machine = new ZooKeeperStore();
   const survivor = await readSurvivor(directory, (id) => {
-    return id === zookeeper.groupId ? { name: zookeeper.name, machine } : undefined;
+    return id === GROUP.groupId ? { name: GROUP.name, machine } : undefined;
   });
   const folder = path.join(config.dataDir, FOLDER);
   const name = `snapshot.${machine.zxid.toString(16)}`;
