@@ -9,6 +9,7 @@ import {
   type Attendee,
   type Charter,
   listedId,
+  NO_ORIGIN,
   type Objection,
   type Page,
   type Report,
@@ -174,8 +175,9 @@ class FoundsWithAnyState extends Admission {
 }
 
 class JoinsWithAnyState extends Admission {
-  protected override fitsFirstState(): boolean {
-    return true;
+  protected override objectionTo(report: Report): Objection | undefined {
+    const objection = super.objectionTo(report);
+    return objection === "otherState" && report.charter !== undefined ? undefined : objection;
   }
 }
 
@@ -187,8 +189,8 @@ class StaysWithFirstOffer extends Admission {
 }
 
 class RestoredClusterYields extends Admission {
-  protected override isSecond(own: Charter, other: Charter): boolean {
-    return super.isSecond({ ...own, origin: other.origin }, other);
+  protected override yieldToOlder(own: Charter): void {
+    super.yieldToOlder({ ...own, origin: NO_ORIGIN });
   }
 }
 

@@ -6,7 +6,7 @@ import { ROLLED_BACK } from "../members/commands.ts";
 import { wrongClocks } from "../status/clocks.ts";
 import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import { rejectedBlocks, upgradesOf } from "../status/status.ts";
-import { splitOf, type Survey } from "../status/survey.ts";
+import { isFollowing, splitOf, type Survey } from "../status/survey.ts";
 import { byteSize, counted, duration } from "../terminal/units.ts";
 import { damage } from "./damage.ts";
 import { links, resources } from "./outages.ts";
@@ -61,7 +61,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   }
   for (const { name, endpoint, report, reason } of nodes) {
     if (report === undefined) {
-      const remedy = groups.some(({ able }) => able.includes(name))
+      const remedy = isFollowing({ nodes }, name)
         ? "it runs, and follows the leader: check that its HTTP port can be reached from here"
         : `start it, with --rejoin if it has lost its disk; if it is lost for good, run quorate members remove ${name} and add a new member`;
       findings.push({ problem: `${name} at ${endpoint} does not answer: ${reason}`, remedy });

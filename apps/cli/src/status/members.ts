@@ -8,7 +8,7 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { works } from "./status.ts";
-import { type Survey, survey } from "./survey.ts";
+import { isFollowing, type Survey, survey } from "./survey.ts";
 
 interface Member {
   readonly name: string;
@@ -56,7 +56,7 @@ export function membersOf({ nodes, groups }: Survey): readonly Member[] {
       });
       return {
         name,
-        reachable: report !== undefined,
+        reachable: report !== undefined || isFollowing({ nodes }, name),
         gossip: gossip[name] ?? "unknown",
         groups: Object.fromEntries(kinds),
         leads: groups.filter(({ leader }) => leader === name).map((group) => group.name),

@@ -13,7 +13,7 @@ import { counted, duration, timeOfDay } from "../terminal/units.ts";
 import { wrongClocks } from "./clocks.ts";
 import { brokenLinks, describeLink } from "./links.ts";
 import { sizeLines } from "./sizes.ts";
-import { type GroupSurvey, splitOf, type Survey, survey } from "./survey.ts";
+import { isFollowing, type GroupSurvey, splitOf, type Survey, survey } from "./survey.ts";
 
 export interface StatusFlags extends ClusterFlags {
   readonly watch?: boolean;
@@ -169,7 +169,9 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   ];
   const rows = seen.nodes.flatMap((node): (readonly Cell[])[] => {
     const { name, report } = node;
-    if (report === undefined) return [[name, "-", { text: "unreachable", colour: "red" }]];
+    if (report === undefined) {
+      return [[name, "-", isFollowing(seen, name) ? "follower, no status" : { text: "unreachable", colour: "red" }]];
+    }
     const groups = report.groups.length === 0 ? [undefined] : report.groups;
     return groups.map((group) => {
       const service = several ? [group?.name ?? "-"] : [];

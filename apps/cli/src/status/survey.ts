@@ -147,6 +147,11 @@ function reasonOf(result: StatusResult | undefined): string {
   return result?.type === "noAnswer" ? result.reason : "another node answers there";
 }
 
+/** Whether a leader says that a member follows it. Such a member runs, even if it has given no status. */
+export function isFollowing({ nodes }: Pick<Survey, "nodes">, name: string): boolean {
+  return nodes.some(({ report }) => report?.groups.some(({ followers }) => followers?.includes(name)));
+}
+
 /** Says which nodes belong to which cluster, if they do not all belong to one. */
 export function splitOf({ nodes }: Pick<Survey, "nodes">): string | undefined {
   const reports = nodes.flatMap(({ report }) => (report === undefined || report.clusterId === "" ? [] : [report]));

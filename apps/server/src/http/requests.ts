@@ -33,7 +33,7 @@ export type OperationResult =
 
 const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not the HTTP port of a Quorate node", absent: false };
 /** How long to wait for the status of a member that is known to be running. */
-export const PATIENT_MS = 10_000;
+export const PATIENT_MS = 5000;
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });

@@ -44,7 +44,7 @@ class FakeGroup {
       role: "leader",
       term: 1,
     } as const;
-    return { name, leader, ...log, voters, learners: [], followers: [], ...indexes };
+    return { name, leader, ...log, voters, learners: [], ...indexes };
   }
 
   get log() {

@@ -230,6 +230,7 @@ export class Reporter {
         ...status,
         reason: this.reasonOf(group),
         promotable,
+        followers: group.peers.filter(({ active }) => active).map((peer) => peer.node),
         leader: status.leader ?? null,
         stats,
         size,

@@ -74,7 +74,8 @@ export class Monitor {
   }
 
   private async pollStatus(): Promise<void> {
-    const cluster = await this.get<ClusterStatus>("/cluster", 2500);
+    // The node waits up to five seconds for a member that is slow, but follows the leader.
+    const cluster = await this.get<ClusterStatus>("/cluster", 8000);
     if (cluster !== undefined) this.accept(cluster);
     // Old data alone does not mean that the node is down, because a suspended tab sends no requests. So also require a
     // failed poll.

@@ -17,7 +17,7 @@ import { initialConfiguration } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
 import { restarted } from "./disk-state.ts";
-import { charterOf, hasDisk, isIntended, isOlder, mergedView, outranks } from "./founding.ts";
+import { charterOf, fitsFirstState, hasDisk, isSecond, mergedView, objectionToOrigin, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
 import { type News, Peers } from "./peers.ts";
 import { type Attendee, endOf, resumed, type Roll, rollOf } from "./resumption.ts";
@@ -90,7 +90,8 @@ export class Admission implements Process<AdmissionVocabulary> {
   private finding: Verdict | undefined;
   /** When this node last counted itself as a member. */
   private memberAt = -Infinity;
-  private startedAt = 0;
+  /** The time of day, in milliseconds, at which the process's own clock was 0. */
+  private epochMs = 0;
   private ticks = 0;
   /** The last tick at which one of the node's groups had a leader. */
   private ledAtTick = 0;
@@ -127,7 +128,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     };
     // A damaged log has no position. Its start is left out, so that the disk is as good as before if it is repaired.
     if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position));
-    this.startedAt = ctx.now;
+    this.epochMs = this.config.wallMs - ctx.now;
     ctx.setTimer("tick", TICK_MS);
     ctx.setTimer("retry", RETRY_MS);
   }
@@ -342,8 +343,9 @@ export class Admission implements Process<AdmissionVocabulary> {
       // Only a disk that holds the other cluster's data can speak for it.
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
-      const isSecond = !includesMember(removed, report.name) && this.isSecond(own, charter);
-      return this.page.isEntered ? isSecond : this.fitsFirstState(charter) && (isSecond || outranks(charter, own));
+      const yields = !includesMember(removed, report.name) && isSecond(own, charter, this.page.hasServed);
+      if (this.page.isEntered) return yields;
+      return fitsFirstState(this.config, charter) && (yields || outranks(charter, own));
     });
     if (rival === undefined || this.page.ban !== undefined) return;
     // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
@@ -357,10 +359,6 @@ export class Admission implements Process<AdmissionVocabulary> {
     const disks = this.configurations.flatMap(members).filter((id) => hasHadDisk(own, id));
     if (this.page.hasServed && includesMember(disks, rival.name)) this.finding = { type: "contested", ...witness };
     else this.change({ ban: { type: "superseded", ...witness } });
-  }
-
-  protected isSecond(own: Charter, other: Charter): boolean {
-    return !isIntended(own, other) && (!this.page.hasServed || isOlder(other, own));
   }
 
   /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
@@ -398,11 +396,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.change({ rosters: mergedRosters(this.page.rosters, own) });
     for (const report of this.fellows) {
       if (!this.abstains && isOutdated(this.page, report)) continue;
-      const certain = report.rosters.filter(({ isCertain }) => isCertain);
-      this.change({ rosters: mergedRosters(this.page.rosters, certain) });
       // Only a present voter can vouch for a proposal, because the others may have made another without a former one.
-      if (this.voters.includes(report.diskId))
-        this.change({ rosters: mergedRosters(this.page.rosters, report.rosters) });
+      const credible = report.rosters.filter(({ isCertain }) => isCertain || this.voters.includes(report.diskId));
+      this.change({ rosters: mergedRosters(this.page.rosters, credible) });
     }
   }
 
@@ -430,7 +426,9 @@ export class Admission implements Process<AdmissionVocabulary> {
    * everybody has this one. So the group begins only when it no longer matters who loses the vote, and learners need not be asked.
    */
   private beginGroups(): void {
-    if (this.abstains || !this.voters.includes(this.page.diskId)) return;
+    if (this.abstains || !this.voters.includes(this.page.diskId)) {
+      return this.change({ rosters: this.page.rosters.filter(({ isCertain }) => isCertain) });
+    }
     const added = this.groups.filter((id) => !this.page.rosters.some(({ group }) => group === id));
     if (added.length > 0 && this.haveVotersSameRosters()) {
       const proposed = added.map((group) => firstRoster(group, this.membersOfNewGroup(), false));
@@ -462,9 +460,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     const willing = reports.filter(({ vote }) => vote === roll.id).map(({ diskId }) => diskId);
     if (willing.length > 0 || this.config.resumesUnasked) this.wanted = roll.id;
     if (roll.heir !== this.page.diskId || this.wanted !== roll.id || !this.haveAllVoted(roll, willing)) return;
-    this.change(
-      resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), this.config.wallMs + ctx.now - this.startedAt),
-    );
+    this.change(resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), Math.round(this.epochMs + ctx.now)));
     for (const peer of this.peers.all) peer.close();
     [this.roll, this.finding] = [undefined, { type: "resumes" }];
   }
@@ -586,22 +582,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       return !this.isListed(report.diskId) && this.isAtFormerAddress(report) ? "formerAddress" : undefined;
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
-    if (!this.hasSameAddresses(report)) return "otherAddresses";
-    if (report.charter !== undefined && !this.fitsFirstState(report.charter)) return "otherState";
-    // Two founders must have the same settings, also if the other one has decided since this one last started.
-    const isInCharter = hasDisk(report.charter?.disks ?? [], this.page.name, this.page.disk.directory);
-    if (!(isInCharter || report.view.length > 0) || this.page.view.length === 0) return undefined;
-    const { origin, founders } = this.config;
-    if (!isSame(report.origin, origin, "terms")) return "otherState";
-    return isSame((report.charter ?? report).founders, founders) && report.origin.terms === origin.terms
-      ? undefined
-      : "otherFounders";
-  }
-
-  /** Whether this disk is empty, or holds exactly what a cluster's logs begin with. */
-  protected fitsFirstState(charter: Charter): boolean {
-    const { origin, founders } = this.config;
-    return origin.state === "" || (charter.origin.state === origin.state && isSame(charter.founders, founders));
+    return this.hasSameAddresses(report) ? objectionToOrigin(this.config, this.page, report) : "otherAddresses";
   }
 
   /**
@@ -679,16 +660,13 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   private get news(): News {
     const { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings } = this.page;
-    const { abstains, contacts, entrants, origin, wanted } = this;
+    const { abstains, contacts, entrants, origin } = this;
     const { run, founders, address = "", isDamaged } = this.config;
-    const { ban } = this.page;
-    const isStranded = !isDamaged && (ban === undefined ? !this.hasLeader : ban.type === "outdated");
-    const resumption = {
-      end: isStranded ? endOf(this.hosted!) : undefined,
-      vote: wanted === this.roll?.id ? wanted : "",
-    };
+    const isStranded = !isDamaged && (abstains ? this.page.ban?.type === "outdated" : !this.hasLeader);
+    const end = isStranded ? endOf(this.hosted!) : undefined;
+    const vote = this.wanted === this.roll?.id ? this.wanted : "";
     const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings };
-    return Object.assign(knowledge, resumption, { run, abstains, founders, origin, address, contacts, entrants });
+    return Object.assign(knowledge, { run, abstains, founders, origin, end, vote, address, contacts, entrants });
   }
 
   private standing(ctx: Ctx): Standing {

@@ -9,7 +9,8 @@
 
 import { fingerprint, type NodeId } from "@quorate/kernel";
 
-import type { Charter, Founder, Origin } from "./vocabulary.ts";
+import { isSame } from "./same.ts";
+import type { AdmissionConfig, Charter, Founder, Objection, Origin, Page, Report } from "./vocabulary.ts";
 
 /** The origin of a cluster that begins empty and replaces none. */
 export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], terms: "" });
@@ -35,6 +36,23 @@ export function charterOf(founders: readonly NodeId[], disks: readonly Founder[]
   return { id: idOf([disks, origin]), founders, disks, origin, resumedMs: undefined };
 }
 
+/** Whether a disk is empty, or holds exactly what a cluster's logs begin with. */
+export function fitsFirstState({ origin, founders }: AdmissionConfig, charter: Charter): boolean {
+  return origin.state === "" || (charter.origin.state === origin.state && isSame(charter.founders, founders));
+}
+
+/** Returns why a disk without a cluster can neither join a node's cluster nor found one with it, if it cannot. */
+export function objectionToOrigin(config: AdmissionConfig, page: Page, report: Report): Objection | undefined {
+  const { charter, origin, view } = report;
+  if (charter !== undefined && !fitsFirstState(config, charter)) return "otherState";
+  // Two founders must have the same settings, also if the other one has decided since this one last started.
+  const isFellowFounder = view.length > 0 || hasDisk(charter?.disks ?? [], page.name, page.disk.directory);
+  if (!isFellowFounder || page.view.length === 0) return undefined;
+  if (!isSame(origin, config.origin, "terms")) return "otherState";
+  const isAgreed = isSame((charter ?? report).founders, config.founders) && origin.terms === config.origin.terms;
+  return isAgreed ? undefined : "otherFounders";
+}
+
 /** Returns an id that is the same wherever the facts are. */
 export function idOf(facts: unknown): string {
   return fingerprint(facts).toString(16).padStart(16, "0");
@@ -45,10 +63,15 @@ export function idOf(facts: unknown): string {
  * did not hear of the one that they had. One that replaces the other, begins with another state, or has resumed
  * later, is meant to exist.
  */
-export function isIntended(a: Charter, b: Charter): boolean {
+function isIntended(a: Charter, b: Charter): boolean {
   if (b.origin.replaces.includes(a.id)) return false;
   if (a.origin.replaces.includes(b.id)) return true;
   return a.origin.state === b.origin.state ? (a.resumedMs ?? -1) > (b.resumedMs ?? -1) : a.origin.state !== "";
+}
+
+/** Whether the cluster `own` must give way to `other`, which has been at work (admission-A8). */
+export function isSecond(own: Charter, other: Charter, hasServed: boolean): boolean {
+  return !isIntended(own, other) && (!hasServed || isOlder(other, own));
 }
 
 /** Whether a disk without data should join `a` rather than `b`: the later of two intended clusters, or the earlier of two others. */
@@ -58,7 +81,7 @@ export function outranks(a: Charter, b: Charter): boolean {
 }
 
 /** Whether the cluster `a` was founded before `b`. */
-export function isOlder(a: Charter, b: Charter): boolean {
+function isOlder(a: Charter, b: Charter): boolean {
   const foundedMs = ({ disks }: Charter): number => Math.max(...disks.map(({ sinceMs }) => sinceMs));
   return foundedMs(a) === foundedMs(b) ? a.id < b.id : foundedMs(a) < foundedMs(b);
 }

@@ -10,9 +10,8 @@ export function groupsToRun(page: Page, hosted: readonly number[]): Standing["gr
   const { charter, rosters, diskId, isEntered } = page;
   return rosters.flatMap(({ group, initial, configuration, index, isCertain }) => {
     if (!isEntered || !isCertain || !hosted.includes(group) || !members(configuration).includes(diskId)) return [];
-    const isFirst = members(initial).includes(diskId);
-    const isResumed = isFirst && index === 0 && charter!.resumedMs !== undefined;
-    return { group, initial: isFirst ? initial : undefined, isResumed };
+    const isResumed = charter!.resumedMs !== undefined && index === 0 && initial.voters.join() === diskId;
+    return { group, initial: members(initial).includes(diskId) ? initial : undefined, isResumed };
   });
 }
 

@@ -157,10 +157,9 @@ export class HostedAdmission {
       options.logger.info({ cluster: charter.id }, `${options.self} ${verb} the cluster ${charter.id}`);
     }
     if (heir !== undefined && heir !== before?.heir) {
-      const next = options.config.resumesUnasked ? "The cluster resumes" : "quorate resume lets the cluster go on";
       options.logger.warn(
         { heir },
-        `most disks were rolled back. ${next} from the latest, that of ${heir}. ${RESUMED}`,
+        `most disks were rolled back. The cluster can resume from that of ${heir}. ${RESUMED}`,
       );
     }
     if (standing.verdict?.type === "outdated" && before?.verdict?.type !== "outdated") {

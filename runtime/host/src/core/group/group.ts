@@ -76,8 +76,6 @@ export interface GroupStatus {
   readonly lastIndex: Index;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** On the leader, the members that have answered it within the last election timeout. Empty on the others. */
-  readonly followers: readonly NodeId[];
   /** The cluster version recorded in the log. `supportedVersion` is the highest one that this release supports. */
   readonly version: number;
   readonly supportedVersion: number;
@@ -540,7 +538,6 @@ export class Group<Result> {
       lastIndex,
       voters,
       learners,
-      followers: log.peers.filter(({ active }) => active).map(({ node }) => node),
       version: execution.settings.version,
       supportedVersion: execution.supported,
       fault: this.fault,

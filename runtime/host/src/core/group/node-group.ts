@@ -13,6 +13,7 @@ const FIELDS = [
   "id",
   "name",
   "members",
+  "peers",
   "disks",
   "generation",
   "appliedIndex",
