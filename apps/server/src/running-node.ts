@@ -32,7 +32,7 @@ import { NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
 import { refusedChanges } from "./settings/independence.ts";
 import { saveKept } from "./settings/kept-settings.ts";
-import { type CompleteSettings, foundersOf } from "./settings/node-settings.ts";
+import type { CompleteSettings } from "./settings/node-settings.ts";
 import { addressWarnings } from "./settings/own-address.ts";
 import { sharedSettings } from "./settings/shared-settings.ts";
 import { History } from "./status/history.ts";
@@ -356,7 +356,7 @@ export class RunningNode {
       name,
       members: new Map(cluster.map((member) => [member.name, member])),
       addressOf: settings.addressOf,
-      founders: settings.isJoiner === true ? [] : founders.map((founder) => founder.name),
+      founders: settings.isJoiner === true ? [] : founders,
       // A node without any replicated log has nothing that a second founding could lose.
       founding:
         cluster.length === 1 && !needMajority(services) && !needsMemberList(settings) ? "all" : settings.founding,
@@ -419,7 +419,7 @@ export class RunningNode {
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
-        founders: foundersOf(settings, this.node.standing?.charter),
+        founders: this.node.charter?.founders ?? settings.founders,
         addressOf: (member, port) => this.members.addressOf(member, byName.get(port)!),
         denialOf: (client, header) => denialOf(client, header, this.rules),
         changeMembers: async (change) => (await this.members.change([change]))?.problem,

@@ -36,8 +36,8 @@ export interface ServiceHost {
   readonly clientCertificates: "ignored" | "optional" | "required";
   /** The members that the node was configured with, itself included. */
   readonly members: readonly Member[];
-  /** The founders of the cluster, with their initial addresses. */
-  readonly founders: readonly Member[];
+  /** The names of the cluster's founders. */
+  readonly founders: readonly string[];
   /** `host:port` of a member's port, by the name of the port. */
   readonly addressOf: (member: Member, port: string) => string;
   /** Returns the reason why a client may not change the cluster, or undefined if it may. */
@@ -74,7 +74,7 @@ export interface ServiceHost {
 /** The part of {@link ServiceHost} that is available to a service in a worker thread. */
 export interface ThreadHost extends Pick<
   ServiceHost,
-  "logger" | "listenAt" | "tls" | "founders" | "clusterToken" | "dataDir" | "group" | "version" | "fail"
+  "logger" | "listenAt" | "tls" | "members" | "founders" | "dataDir" | "group" | "version" | "fail"
 > {
   readonly node: ServiceNode;
 }

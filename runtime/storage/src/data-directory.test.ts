@@ -65,7 +65,10 @@ test("the directory of another cluster or node is rejected with the reason, and 
   ]) {
     const error = await fault(() => DataDirectory.open({ path, ...other }));
     assert.equal(error.code, "identityMismatch");
-    assert.match(error.message, other.nodeId === "n2" ? /to node "n1", not to node "n2"/ : /with other founders/);
+    assert.match(
+      error.message,
+      other.nodeId === "n2" ? /to node "n1", not to node "n2"/ : /with the name or token "c1"/,
+    );
   }
   await (await DataDirectory.open({ path, ...OWNER })).close();
 });
@@ -105,12 +108,12 @@ test("an unsupported format, a corrupt identity and a missing one have different
   fs.writeFileSync(format, "quorate data 9\n");
   writeSmallFile(identity, { ...opened.identity, formatVersion: 9 });
   const later = await fault(() => DataDirectory.open({ path, ...OWNER }));
-  assert.deepEqual(later.fault, { code: "unsupportedFormat", path: format, found: 9, supported: 5 });
+  assert.deepEqual(later.fault, { code: "unsupportedFormat", path: format, found: 9, supported: 6 });
   fs.writeFileSync(format, "quorate data 3\n");
   writeSmallFile(identity, { of: "another release" });
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
-  assert.match(earlier.message, /has format 3, but this version reads format 5: run the version that/);
-  fs.writeFileSync(format, "quorate data 5\n");
+  assert.match(earlier.message, /has format 3, but this version reads format 6: run the version that/);
+  fs.writeFileSync(format, "quorate data 6\n");
   for (const text of ["", "{", "null", "[]", '{"seed":1}']) {
     for (const file of copiesOf(identity)) fs.writeFileSync(file, text);
     const error = await fault(() => DataDirectory.open({ path, ...OWNER }));

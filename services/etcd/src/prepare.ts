@@ -56,10 +56,10 @@ export function prepare(
     store,
     clock: host.clock,
     clusterToken,
-    founding: () => foundingOf(node.standing?.charter?.founders ?? founders.map(({ name }) => name), node.origin),
+    founding: () => foundingOf(node.charter?.founders ?? founders, node.origin),
     urlsOf: (name, address) => {
       const place = memberAddress(address);
-      const member = place ? { name, ...place } : [...founders, ...host.members].find((each) => each.name === name);
+      const member = place ? { name, ...place } : host.members.find((each) => each.name === name);
       return member && urlsOf(member, host);
     },
     change: changeMembers,

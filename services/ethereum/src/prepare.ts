@@ -28,7 +28,7 @@ export { restore } from "./sync/backup.ts";
 
 /**
  * On one machine, the validators' keys are derived from this text and their names. The cluster's token must play no
- * part, because a restore changes it, and the restored chain still needs the same validators.
+ * part, because a restore may change it, and the restored chain still needs the same validators.
  */
 const KEY_SEED = "quorate";
 
@@ -103,7 +103,7 @@ async function prepareNetwork(
   plan: ChainPlan,
   kind: EngineKind,
 ): Promise<ThreadService> {
-  const { node, founders, listenAt, tls, dataDir, group } = host;
+  const { node, members, founders, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators, peers: listed, acceptFollowers: acceptsFollowers } = settings;
   const isDerived = validators.length === 0;
   if (isDerived && !isLoopback(listenAt("ethereum").host)) {
@@ -112,9 +112,8 @@ async function prepareNetwork(
       "without them, everybody can compute the keys that sign blocks";
     throw new ServerError({ code: "settings", reason });
   }
-  const names = founders.map(({ name }) => name);
-  for (const warning of warningsOf(settings, plan, names.includes(node.name))) host.logger.warn(warning);
-  const own = founders.find(({ name }) => name === node.name) ?? listenAt("ethereum");
+  for (const warning of warningsOf(settings, plan, founders.includes(node.name))) host.logger.warn(warning);
+  const own = members.find(({ name }) => name === node.name) ?? listenAt("ethereum");
   const consortium = isConsortium(plan) ? { dataDir, founders: validators } : undefined;
   const isIndependent = consortium !== undefined || listed.length > 0;
   const peering = { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, consortium };
@@ -129,11 +128,11 @@ async function prepareNetwork(
     stateHistory: historyOf(settings),
     trusted: trustedOf(settings),
     senders: sendersOf(settings),
-    validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
-    key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
+    validators: isDerived ? founders.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
+    key: isDerived && founders.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
     peering: isIndependent || acceptsFollowers ? peering : undefined,
     isNewcomer: () => {
-      if (isIndependent || !names.includes(node.name)) return true;
+      if (isIndependent || !founders.includes(node.name)) return true;
       return node.hasFirstDisk === undefined ? undefined : !node.hasFirstDisk;
     },
     origins,

@@ -52,13 +52,19 @@ const LAST_GROUP = 2;
 /** The deeds that touch no volume and no setting. No others are done while one cluster gives way to the next. */
 const HARMLESS: ReadonlySet<Deed> = new Set(["restart", "switch off", "mix up"]);
 
+export interface OperatorOptions {
+  readonly engine: EngineName;
+  readonly resumesUnasked: boolean;
+  readonly recklessness: Recklessness;
+}
+
 export class Operator {
   readonly disasters: Disasters;
   /** Set once the faults have ended, so that no deed that is under way does further harm. */
   isDone = false;
   private readonly run: RunView<MachineVocabulary, Machine>;
   private readonly truth: Truth;
-  private readonly recklessness: Recklessness;
+  private readonly options: OperatorOptions;
   /** The latest snapshot of each site's volume. */
   private readonly snapshots: Map<Site, Volume> = new Map();
   /** The only member that is ever led to a copy by itself. Over time, several could add up to a majority. */
@@ -67,11 +73,11 @@ export class Operator {
   private detoursToCopies = 0;
   private names: number;
 
-  constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, recklessness: Recklessness, engine: EngineName) {
-    this.disasters = new Disasters(run, truth, this, engine);
+  constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, options: OperatorOptions) {
+    this.disasters = new Disasters(run, truth, this, options.engine);
     this.run = run;
     this.truth = truth;
-    this.recklessness = recklessness;
+    this.options = options;
     this.names = truth.members.size;
     this.doChores();
   }
@@ -252,14 +258,14 @@ export class Operator {
   private wipeFounders(forMs: number): void {
     const { truth } = this;
     const [charter] = truth.charters;
-    if (this.recklessness === "careful" || charter === undefined || !this.hasEverybodyServed) return;
+    if (this.options.recklessness === "careful" || charter === undefined || !this.hasEverybodyServed) return;
     const all = truth.sites.filter(({ settings }) => settings?.founders.includes(settings.name) === true);
     const { founders = [], founding } = all[0]?.settings ?? {};
     const wiped = founding === "majority" ? all.slice(0, (founders.length >> 1) + 1) : all;
     const others = [...truth.members.values()].filter((site) => !wiped.includes(site));
     if (!truth.isSettled || this.hasCopyAtAddress || !others.some(({ volume }) => volume.isIntact)) return;
     if (!truth.survives(charter, wiped)) {
-      if (this.recklessness !== "losesMajority") return;
+      if (this.options.recklessness !== "losesMajority") return;
       truth.isBeyondRepair = true;
     }
     truth.mayFoundAgain = true;
@@ -285,7 +291,7 @@ export class Operator {
   private mayRisk(wiped: Site | undefined): boolean {
     const { truth } = this;
     if (truth.charters.length === 0 || !truth.couldFound(wiped)) return true;
-    if (this.recklessness === "careful" || !this.hasEverybodyServed) return false;
+    if (this.options.recklessness === "careful" || !this.hasEverybodyServed) return false;
     return (truth.mayFoundAgain = true);
   }
 
@@ -299,6 +305,11 @@ export class Operator {
   /** Whether an outdated copy that does not know it yet may answer at a member's address. */
   private get hasCopyAtAddress(): boolean {
     return this.detoursToCopies > 0 || this.truth.sites.some(({ volume }) => volume.isCopy && !volume.page!.ban);
+  }
+
+  /** Whether the cluster might resume if it had fewer voters, because a copy answers in place of one of them. */
+  private get needsEveryVoter(): boolean {
+    return this.options.resumesUnasked && this.detoursToCopies > 0;
   }
 
   // Addresses.
@@ -318,7 +329,9 @@ export class Operator {
     }
     const misled = isForAll ? others : others.filter((other) => other === (this.misled ??= one));
     if (!misled.every((other) => truth.isRefutedBy(this.snapshots.get(twin)!, other))) return;
-    if (isForAll && !this.mayLose(site)) return;
+    // If the copy reaches the misled member in turn, those two cannot tell it from a rolled-back disk, and might resume.
+    const mayResume = this.options.resumesUnasked && !twin.detours.has(one.address);
+    if ((isForAll || mayResume) && !this.mayLose(site)) return;
     site.volume.isDisplaced ||= isForAll;
     for (const other of misled) this.detour(other, site.address, twin.address, forMs);
     if (misled.length > 0) this.run.mark("copy-at-address");
@@ -366,6 +379,7 @@ export class Operator {
   private remove(site: Site): void {
     const { truth } = this;
     if (truth.first === "" || !truth.isSettled || !this.isMember(site) || truth.members.size <= 2) return;
+    if (this.needsEveryVoter) return;
     const { name } = site.settings!;
     truth.members.delete(name);
     if (!truth.charters.every((charter) => truth.survives(charter, []))) truth.members.set(name, site);
@@ -374,7 +388,7 @@ export class Operator {
   /** Makes a voter a learner, or the reverse. */
   private changeRole(site: Site): void {
     const { truth } = this;
-    if (truth.committed.size === 0 || !truth.isSettled || !this.isMember(site)) return;
+    if (truth.committed.size === 0 || !truth.isSettled || !this.isMember(site) || this.needsEveryVoter) return;
     const { name } = site.settings!;
     const toggle = (): unknown => truth.learners.delete(name) || truth.learners.add(name);
     toggle();

@@ -3,7 +3,7 @@
  * `protocols/consensus/src/admission/PROTOCOL.md` against the {@link Truth}.
  */
 
-import { type Configuration, type EngineName, type LogResponse, members } from "@quorate/consensus";
+import { type Configuration, type LogResponse, members } from "@quorate/consensus";
 import { listedId, nameOf, type Standing } from "@quorate/consensus/admission";
 import {
   type BoundedMap,
@@ -19,7 +19,7 @@ import { type Mark, RunError, type RunView, type Settled, type Workload } from "
 
 import type { Host } from "./host.ts";
 import type { Machine } from "./machine.ts";
-import { type Deed, DEEDS, Operator, type Recklessness } from "./operator.ts";
+import { type Deed, DEEDS, Operator, type OperatorOptions } from "./operator.ts";
 import { Recovery } from "./recovery.ts";
 import type { Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
@@ -79,13 +79,10 @@ const EFFECT_MS = 3000;
 /** A page may mention this many disks of one member in a list: one for each of two groups, and one that waits. */
 const MOST_DISKS = 3;
 
-export interface WorkloadOptions {
+export interface WorkloadOptions extends OperatorOptions {
   /** The deeds to choose from. Those that are listed several times are chosen more often. */
   readonly deeds: readonly Deed[];
   readonly deedMs: number;
-  readonly engine: EngineName;
-  readonly resumesUnasked: boolean;
-  readonly recklessness: Recklessness;
   /** The site and the volume of each run. */
   readonly runs: BoundedMap<string, { readonly site: Site; readonly volume: Volume }>;
 }
@@ -108,7 +105,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     this.run = run;
     this.truth = truth;
     this.options = options;
-    this.operator = new Operator(run, truth, options.recklessness, options.engine);
+    this.operator = new Operator(run, truth, options);
     this.sites = new Map([...truth.sites, ...truth.twins].map((site) => [site.address, site]));
   }
 

@@ -182,7 +182,7 @@ test("a member with data ignores --initial-cluster as in etcd, unless the data h
   const founder = { name: "a", host: "h1", port: 2380 };
   const members = [founder, { name: "b", host: "h2", port: 2380 }];
   const rest = { clusterToken: "t", services: ["etcd"], consensus: new Map() };
-  saveCluster(dataDir, { founders: [founder], members, ...rest });
+  saveCluster(dataDir, { founders: ["a"], members, ...rest });
   const start = (name: string) => {
     const cluster = `--initial-cluster=${name}=http://h2:2380`;
     return translated("--name", name, "--data-dir", dataDir, cluster);
@@ -190,7 +190,7 @@ test("a member with data ignores --initial-cluster as in etcd, unless the data h
   assert.equal((await start("b")).flags["cluster"], undefined);
   assert.equal((await start("a")).flags["cluster"], undefined);
   const restored = [{ ...founder, port: 0 }];
-  saveCluster(dataDir, { founders: restored, members: restored, ...rest });
+  saveCluster(dataDir, { founders: ["a"], members: restored, ...rest });
   assert.equal((await start("a")).flags["cluster"], "a=h2:2380");
 });
 

@@ -28,10 +28,11 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     // As in etcd, stored data overrides the flags: it decides this member's name, and the member list is the one from
     // the first start.
     const stored = givenName(identity?.nodeId ?? name);
-    const own = saved.founders.find((founder) => founder.name === stored);
+    const own = saved.members.find((member) => member.name === stored);
     // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
-    const founders = saved.founders.map((founder) => ({ ...founder, isSecure: urls.advertised.isSecure }));
+    // The terms matter only if the first start has ended before the founding. The saved members are the founders then.
+    const founders = saved.members.map((member) => ({ ...member, isSecure: urls.advertised.isSecure }));
     const terms = readOrigin(dataDir) === undefined ? foundingTerms(founders) : "";
     return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, terms };
   }
@@ -51,7 +52,7 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     );
   }
   const clusterToken = hasStarted ? identity.seed : tokenOf(options);
-  const members = { founders: cluster, members: cluster };
+  const members = { founders: cluster.map((member) => member.name), members: cluster };
   const founded = { clusterToken, ...members, services: ["etcd"], consensus: new Map() };
   return { flags: { name, cluster: listOf(cluster), clusterToken }, terms: foundingTerms(urls.cluster), founded };
 }

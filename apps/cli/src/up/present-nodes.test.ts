@@ -41,7 +41,7 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
     const directory = path.join(dataDir, name);
     await (await DataDirectory.open({ path: directory, seed: "c", nodeId: name })).close();
     const members = [founder, { name, host, port }];
-    const cluster = { clusterToken: "t", founders: [founder], members };
+    const cluster = { clusterToken: "t", founders: [founder.name], members };
     saveCluster(directory, { ...cluster, services: ["etcd"], consensus: new Map() });
   };
   await join("n4", "127.0.0.1", 7561);
@@ -50,7 +50,7 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
   fs.writeFileSync(path.join(dataDir, "n1.log"), "");
   assert.deepEqual(await joinedNodes(dataDir), [{ name: "n4", portBase: 7560 }]);
   assert.equal(continuedFounders(dataDir, ["n1", "n4"]), undefined);
-  const recovered = { clusterToken: "recovered", founders: [founder], members: [founder] };
+  const recovered = { clusterToken: "recovered", founders: [founder.name], members: [founder] };
   saveCluster(path.join(dataDir, "n1"), { ...recovered, services: [], consensus: new Map() });
   assert.deepEqual(continuedFounders(dataDir, ["n1", "n2"]), ["n1"]);
 
@@ -87,7 +87,7 @@ test("the settings must fit the cluster in the directory", async (t) => {
   assert.throws(() => checkFounders(dataDir, five, []), /has a cluster of 3 nodes: use --nodes 3/);
 
   const members = [{ name: "n1", host: "127.0.0.1", port: 9001 }];
-  const cluster = { clusterToken: "t", founders: members, members, services: [] };
+  const cluster = { clusterToken: "t", founders: members.map(({ name }) => name), members, services: [] };
   fs.mkdirSync(path.join(dataDir, "n4"));
   saveCluster(path.join(dataDir, "n4"), { ...cluster, consensus: new Map() });
   const joined = [{ name: "n4", portBase: 9060 }];

@@ -36,8 +36,7 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
     const directory = path.join(dataDir, name);
     const saved = readSavedCluster(directory);
     const self = saved?.members.find((member) => member.name === name);
-    const isFounder = saved?.founders.some((founder) => founder.name === name) === true;
-    if (self === undefined || isFounder || !isLoopback(self.host)) continue;
+    if (self === undefined || saved!.founders.includes(name) || !isLoopback(self.host)) continue;
     if ((await DataDirectory.userOf(directory)) !== undefined) continue;
     found.push({ name, portBase: Math.max(0, self.port - PEER.offset) });
   }
@@ -51,7 +50,7 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
  */
 export function continuedFounders(dataDir: string, names: readonly string[]): readonly string[] | undefined {
   for (const name of names) {
-    const founders = readSavedCluster(path.join(dataDir, name))?.founders.map((each) => each.name);
+    const founders = readSavedCluster(path.join(dataDir, name))?.founders;
     if (founders?.includes(name) === true) return founders;
   }
   return undefined;

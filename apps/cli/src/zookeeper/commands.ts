@@ -62,7 +62,12 @@ export function rehearseConversion(
     const config = readZooConfig(file, optionsOf(file, properties), directories);
     for (const note of config.notes) terminal.warn(`${file}: ${note}`);
     const place = { ...placeOf(config), clusterToken: tokenOf() };
-    const settings = settingsReader(place, config, () => config, { onFatal: () => {} })();
+    const settings = settingsReader(
+      place,
+      config,
+      () => config,
+      () => {},
+    )();
     const quotaBytes = Number(Reflect.get(settings.ofService.get("zookeeper")!, "zookeeperBytes"));
     const result = await rehearse(config, place, quotaBytes, (text) => terminal.warn(`quorate: ${text}`));
     const rows = {

@@ -10,8 +10,6 @@ import { type FromZooConfig, type ServerPlacement, translate, type ZooConfig } f
 
 export type Place = ServerPlacement & Pick<CompleteSettings, "clusterToken" | "isJoiner">;
 
-export type Hooks = Pick<FromZooConfig, "onFatal">;
-
 /**
  * Returns a function that provides the settings for one start of the node. Later calls of that function reload the key
  * stores and renew the certificates for clients.
@@ -22,7 +20,7 @@ export function settingsReader(
   place: Place,
   zooConfig: ZooConfig,
   read: () => ZooConfig,
-  hooks: Hooks,
+  onFatal: FromZooConfig["onFatal"],
 ): () => CompleteSettings {
   const { members: cluster, ...placed } = place;
   const lines = new Map(zooConfig.servers.map((server) => [server.id, server]));
@@ -33,7 +31,7 @@ export function settingsReader(
     { listeners: { ...listeners, sharesPeerPort: false }, hostTls: zooConfig.quorumTls },
   );
   const clientTls = zooConfig.clientTls && new RenewableTls(zooConfig.clientTls);
-  const fromFile: FromZooConfig = { zooConfig, lines, clientTls, ...hooks };
+  const fromFile: FromZooConfig = { zooConfig, lines, clientTls, onFatal };
   const settings: CompleteSettings = {
     ...given,
     ...placed,

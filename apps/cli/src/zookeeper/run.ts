@@ -42,7 +42,7 @@ import {
 import { ParentChannel } from "../ipc.ts";
 import { runNode } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { type Hooks, type Place, settingsReader } from "./node-settings.ts";
+import { type Place, settingsReader } from "./node-settings.ts";
 
 /** The pause before the node starts again, in milliseconds. */
 const REJOIN_MS = 500;
@@ -145,7 +145,7 @@ export class ZooKeeperProcess {
     const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
     if (isLate && own !== undefined) await this.setAside(dataDir, "the others have begun with another state");
     const hasJoined = own === undefined && readPage(dataDir)?.charter !== undefined;
-    if (isLate || hasJoined || !founders.some((founder) => founder.name === name)) return { ...place, isJoiner: true };
+    if (isLate || hasJoined || !founders.includes(name)) return { ...place, isJoiner: true };
     this.report(`this server begins with ${describeState(await convert(config, place, (text) => this.report(text)))}`);
     return place;
   }
@@ -168,18 +168,19 @@ export class ZooKeeperProcess {
     if (signal.aborted) return;
     const failed = new AbortController();
     const hasLeader = new AbortController();
-    const hooks: Hooks = { onFatal: (error) => failed.abort(error) };
-    const read = settingsReader(place, config, this.read, hooks);
+    const onFatal = (error: unknown): void => failed.abort(error);
+    const read = settingsReader(place, config, this.read, onFatal);
     const onLeader = (): void => {
       if (hasLeader.signal.aborted) return;
       hasLeader.abort();
       try {
         this.settle(place);
       } catch (error) {
-        failed.abort(error);
+        onFatal(error);
       }
     };
-    if (unconvertedFiles(config).length > 0 && place.isJoiner !== true) void this.watch(place, hasLeader.signal, hooks);
+    if (unconvertedFiles(config).length > 0 && place.isJoiner !== true)
+      void this.watch(place, hasLeader.signal, onFatal);
     const parent = new ParentChannel();
     try {
       await runNode(read, parent, terminal, { signal: AbortSignal.any([signal, failed.signal]), onLeader });
@@ -209,7 +210,7 @@ export class ZooKeeperProcess {
   }
 
   /** Until a server with converted data has a leader, looks whether it should begin with another server's data instead. */
-  private async watch(place: Place, signal: AbortSignal, { onFatal }: Hooks): Promise<void> {
+  private async watch(place: Place, signal: AbortSignal, onFatal: (error: Error) => void): Promise<void> {
     const hasEnded = (): boolean => signal.aborted;
     const own = stateIn(place.dataDir);
     for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {

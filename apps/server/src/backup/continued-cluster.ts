@@ -107,7 +107,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   fs.rmSync(copy, { force: true });
   saveKept(fresh, keptOf(checked.groups, accessFlags));
   const consensus = enginesOf(checked.groups);
-  saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
+  saveCluster(fresh, { clusterToken, founders: names, members: founders, services, consensus });
   swap(dataDir);
   return { ...checked, hints, keySpaces: keySpaces.map((group) => group.name) };
 }
@@ -238,7 +238,7 @@ export async function recover(
     saveKept(fresh, kept);
     saveCluster(fresh, {
       clusterToken: seed,
-      founders: [founder],
+      founders: [name],
       members: [founder],
       services: [...new Set([...running, ...withData.map((service) => service.name)])],
       consensus: enginesOf(services),

@@ -16,8 +16,8 @@ test("a directory has its new content after an interruption at any step", (t) =>
       fs.writeFileSync(path.join(directory, name), text);
     }
   };
-  const founders = [{ name: "n1", host: "127.0.0.1", port: 1 }];
-  const cluster = { founders, members: founders, services: ["etcd"], consensus: new Map() };
+  const members = [{ name: "n1", host: "127.0.0.1", port: 1 }];
+  const cluster = { founders: ["n1"], members, services: ["etcd"], consensus: new Map() };
   for (let steps = 0; ; steps++) {
     const dataDir = path.join(root, `${steps}`);
     write(dataDir, "old");

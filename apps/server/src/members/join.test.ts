@@ -48,7 +48,7 @@ class FakeMember {
     accessFlags: [],
     settings: {},
     differences: [],
-    founders: [{ name: "n1", peer: "127.0.0.1:7501" }],
+    founders: ["n1"],
     removed: ["old"],
     pid: 1,
     healthy: true,
@@ -114,7 +114,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
   const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   assert.deepEqual(cluster, {
     clusterToken: "token",
-    founders: [founder],
+    founders: ["n1"],
     members: [founder, self],
     services: ["etcd", "serf"],
     kept: { keyspaces: [], accessFlags: [] },

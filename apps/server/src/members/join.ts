@@ -11,6 +11,7 @@
 
 import os from "node:os";
 
+import { pause } from "@quorate/calls";
 import { givenName, isUnstartedMember, unusedName } from "@quorate/host";
 import { formatAddress, parseAddress, resolver } from "@quorate/net";
 import type { Member } from "@quorate/service";
@@ -22,10 +23,12 @@ import { HTTP } from "../ports.ts";
 import { keptOf, type KeptSettings } from "../settings/kept-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { addressOf, isAnyAddress } from "./members.ts";
-import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import type { SavedCluster } from "./saved-cluster.ts";
 
-export interface JoinOptions extends WaitOptions {
+export interface JoinOptions {
+  /** Tells the user what the node is waiting for. Called whenever the description changes. */
+  readonly onWait: (waitingFor: string) => void;
+  readonly signal: AbortSignal;
   /** This node, with its peer address. */
   readonly self: Member;
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
@@ -43,17 +46,25 @@ export interface JoinedCluster extends SavedCluster {
 
 /** Timeout for a request that changes the members. */
 const CHANGE_MS = 10_000;
+export const RETRY_MS = 500;
 
 /**
  * Resolves to the cluster's description once the node is a member, or to undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept this node under its name.
  */
 export async function join(options: JoinOptions): Promise<JoinedCluster | undefined> {
-  const report = await persist(() => attempt(options), options);
-  return report && clusterOf(report, options.self);
+  const { self, onWait, signal } = options;
+  for (let waitingFor = ""; !signal.aborted; await pause(RETRY_MS, { signal })) {
+    const step = await attempt(options);
+    if (typeof step !== "string") return clusterOf(step, self);
+    if (step !== waitingFor) onWait(step);
+    waitingFor = step;
+  }
+  return undefined;
 }
 
-type Step = Attempt<NodeReport>;
+/** The report of a cluster that lists this node, or else a description of what the node is waiting for. */
+type Step = NodeReport | string;
 
 async function attempt(options: JoinOptions): Promise<Step> {
   const { contacts, request } = options;
@@ -64,9 +75,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
     if (asked.type === "report" && isInformed(asked.report)) return proceed(asked.report, http, options);
     failure = `${http}: ${asked.type === "report" ? asked.report.reason : asked.reason}`;
   }
-  return waiting(
-    `a valid response from a member (${failure}). If those in --join are gone for good, put present members there`,
-  );
+  return `a valid response from a member (${failure}). If those in --join are gone for good, put present members there`;
 }
 
 /**
@@ -91,7 +100,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     }
     // A member is added to one group after another, so an earlier request may have stopped halfway.
     const isHalfAdded = joinAs !== undefined && isMissingFromGroup(own.name, report);
-    return isHalfAdded ? addSelf(http, options) : { type: "done", value: report };
+    return isHalfAdded ? addSelf(http, options) : report;
   }
   const unstarted = await unstartedMemberFor(self, report.members);
   const inLog = unusedName(name, report.removed);
@@ -105,7 +114,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
     const endpoint = options.sharesPeerPort === true ? "<the http port of a member>" : http;
     const command = `quorate members add ${name} --address ${address} --endpoints ${endpoint}`;
-    return waiting(`being added: ${command}`);
+    return `being added: ${command}`;
   }
   const claimed = await callOperation(
     http,
@@ -114,9 +123,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     { ...request, timeoutMs: CHANGE_MS },
   );
   // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
-  return waiting(
-    claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`,
-  );
+  return claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`;
 }
 
 function isMissingFromGroup(name: string, { groups }: NodeReport): boolean {
@@ -133,7 +140,7 @@ async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Pr
   const body = { name: self.name, address: joinAs };
   const added = await callOperation(http, "/members/add", body, { ...request, timeoutMs: CHANGE_MS });
   const failure = added.type === "done" ? "" : ` (${http}: ${added.reason})`;
-  return waiting(`the cluster to add it${failure}`);
+  return `the cluster to add it${failure}`;
 }
 
 /**
@@ -180,7 +187,7 @@ export function clusterOf(report: NodeReport, self: Pick<Member, "name">): Joine
   });
   return {
     clusterToken: report.clusterToken,
-    founders: report.founders.map((founder) => memberOf(founder, report)),
+    founders: report.founders,
     members: report.members.filter(({ name }) => !isUnstartedMember(name)).map((member) => memberOf(member, report)),
     services: services.map(({ name }) => name),
     consensus,
@@ -188,7 +195,7 @@ export function clusterOf(report: NodeReport, self: Pick<Member, "name">): Joine
   };
 }
 
-function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: NodeReport): Member {
+function memberOf({ name, peer }: MemberReport, report: NodeReport): Member {
   const address = parseAddress(peer);
   if (address !== undefined) return { name, ...address };
   const reason = `${report.name} reports the address ${peer} for ${name}, which is not HOST:PORT`;

@@ -3,6 +3,7 @@
  * (admission-A2). A node with `--join` fetches the settings before it starts, and any other one after it has joined.
  */
 
+import { pause } from "@quorate/calls";
 import { HostError, type Node, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
 import { copiesOf } from "@quorate/storage";
@@ -13,11 +14,9 @@ import type { JsonFile } from "../json-file.ts";
 import { PEER } from "../ports.ts";
 import { KEPT_FILE, saveKept, withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
-import type { NodeReport } from "../status/report-schema.ts";
 import { memberRequestTls } from "../tls.ts";
-import { clusterOf, isInformed, join } from "./join.ts";
+import { clusterOf, isInformed, join, type JoinedCluster, type JoinOptions, RETRY_MS } from "./join.ts";
 import { ADDRESSES_FILE, type KnownMember } from "./known-members.ts";
-import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import { CLUSTER_FILE, saveCluster } from "./saved-cluster.ts";
 
 /** Timeout for a member's answer. */
@@ -36,7 +35,7 @@ export const CLUSTER_FILES: readonly JsonFile<object>[] = [CLUSTER_FILE, KEPT_FI
  */
 export async function findPlace(
   settings: CompleteSettings,
-  options: WaitOptions,
+  options: Pick<JoinOptions, "onWait" | "signal">,
 ): Promise<CompleteSettings | undefined> {
   const { name, host, portOf, peerListener, dataDir } = settings;
   const kept = CLUSTER_FILES.flatMap((file) => copiesOf(file.name));
@@ -70,19 +69,18 @@ export async function adoptSettings(
   members: () => readonly KnownMember[],
   signal: AbortSignal,
 ): Promise<void> {
-  const { name, dataDir, given, services, kept } = settings;
-  const ask = async (): Promise<Attempt<NodeReport | undefined>> => {
-    if (node.standing?.diskId === name) return { type: "done", value: undefined };
+  const { name } = settings;
+  // A disk that goes by its member's plain name has founded the cluster, so the cluster has this node's settings.
+  for (; !signal.aborted && node.standing?.diskId !== name; await pause(RETRY_MS, { signal })) {
     for (const { http } of node.clusterId === "" ? [] : members().filter((member) => member.name !== name)) {
       const asked = await fetchStatus(http, requestOf(settings));
-      if (asked.type !== "report" || asked.report.clusterId !== node.clusterId) continue;
-      if (isInformed(asked.report)) return { type: "done", value: asked.report };
+      const isFellow = asked.type === "report" && asked.report.clusterId === node.clusterId;
+      if (isFellow && isInformed(asked.report)) return saveLacking(settings, clusterOf(asked.report, settings));
     }
-    return waiting("");
-  };
-  const report = await persist(ask, { signal, onWait: () => {} });
-  if (report === undefined || signal.aborted) return;
-  const cluster = clusterOf(report, settings);
+  }
+}
+
+function saveLacking({ dataDir, given, services, kept }: CompleteSettings, cluster: JoinedCluster): void {
   const lacking = [
     ...cluster.services.filter((service) => given.services === undefined && !services.includes(service)),
     ...Object.entries(cluster.kept).flatMap(([key, all]) => all.filter((each) => kept[key]?.includes(each) !== true)),

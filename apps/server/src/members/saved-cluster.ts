@@ -16,7 +16,7 @@ import { formatCluster, parseCluster } from "./members.ts";
 
 export interface SavedCluster {
   readonly clusterToken: string;
-  readonly founders: readonly Member[];
+  readonly founders: readonly string[];
   /** The members at the time of joining, this node included. */
   readonly members: readonly Member[];
   readonly services: readonly string[];
@@ -35,7 +35,7 @@ const memberList = v.pipe(
 
 const schema = v.object({
   clusterToken: v.string(),
-  founders: memberList,
+  founders: v.array(v.string()),
   members: memberList,
   services: v.array(v.string()),
   consensus: v.pipe(
@@ -64,7 +64,7 @@ export function saveCluster(dataDir: string, cluster: SavedCluster): void {
   const { clusterToken, founders, members, services, consensus } = cluster;
   CLUSTER_FILE.write(dataDir, {
     clusterToken,
-    founders: formatCluster(founders),
+    founders,
     members: formatCluster(members),
     services,
     consensus: [...consensus].map((pair) => pair.join("=")).join(","),

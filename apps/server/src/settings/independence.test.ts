@@ -52,7 +52,7 @@ test("a consortium's node takes a directory that was restored for it alone, also
     const members = names.map((name) => ({ name, host: "127.0.0.1", port: 0 }));
     saveCluster(dataDir, {
       clusterToken: "t",
-      founders: members,
+      founders: members.map(({ name }) => name),
       members,
       services: ["ethereum"],
       consensus: new Map(),

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { type Charter, givenName, type NodeOptions, type PeerTls, readPage, type SharedSetting } from "@quorate/host";
+import { givenName, type NodeOptions, type PeerTls, readPage, type SharedSetting } from "@quorate/host";
 import { type Address, isLoopback, parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -24,8 +24,8 @@ import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./t
 export interface CompleteSettings extends NodeSettings, Certificates {
   /** The members that are known at the start, this node included. */
   readonly cluster: readonly Member[];
-  /** The members that founded the cluster, or that would found it. */
-  readonly founders: readonly Member[];
+  /** The names of the members that founded the cluster, or that would found it. */
+  readonly founders: readonly string[];
   /** What the founders must have in common besides their names. See `NodeOptions`. */
   readonly terms?: string | undefined;
   /** When empty founders found the cluster. See `NodeOptions`. */
@@ -131,7 +131,7 @@ export function nodeSettings(
   const settings: CompleteSettings = {
     ...values,
     cluster,
-    founders: foundersOf({ founders: cluster, cluster }, charter),
+    founders: charter?.founders ?? cluster.map((member) => member.name),
     // etcd's and ZooKeeper's own settings say that a majority founds the cluster, and that a cluster may grow from one.
     founding: ofOriginal.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
     foundsAlone: ofOriginal.listeners === undefined && !hasOthers,
@@ -156,21 +156,10 @@ export function nodeSettings(
   if (complete.listeners === undefined && independence === undefined) {
     // In a restored cluster, the log may have no addresses for the initial members. Their addresses then come from the
     // settings and need the same check as in a new cluster.
-    const founders = continues(saved, name) ? complete.cluster : [];
-    checkAddresses(isFounder ? cluster : founders, alone);
+    if (isFounder || saved?.founders.includes(complete.name) === true) checkAddresses(complete.cluster, alone);
     if (!given("host") && peerListener === undefined) checkReach(complete);
   }
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
-}
-
-/** Returns the founders in the charter, or those in the settings while there is none. An unknown address has the port 0. */
-export function foundersOf(
-  { founders, cluster }: Pick<CompleteSettings, "founders" | "cluster">,
-  charter: Charter | undefined,
-): readonly Member[] {
-  const known = [...founders, ...cluster];
-  const placed = (name: string) => known.find((each) => each.name === name) ?? { name, host: "127.0.0.1", port: 0 };
-  return charter?.founders.map(placed) ?? founders;
 }
 
 /** Refuses a `--join-as` that would have no effect, or that would add a member at a port where nothing listens. */
@@ -210,8 +199,7 @@ function checkReach({ name, cluster, host }: CompleteSettings): void {
 export function joined(settings: CompleteSettings, saved: SavedCluster): CompleteSettings {
   const { given, host, portOf } = settings;
   const name = nameIn(saved, settings.name);
-  const { clusterToken, consensus } = saved;
-  const isFounder = continues(saved, name);
+  const { clusterToken, founders, consensus } = saved;
   // `--consensus` needs no such check, because the flag is ignored once a group's data records its protocol.
   if (given.clusterToken !== undefined && given.clusterToken !== clusterToken) {
     const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: correct it`;
@@ -224,7 +212,6 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     const unset = member.name === name && member.port === 0 ? alone : member;
     return { ...(told.find((each) => each.name === givenName(member.name)) ?? unset), name: member.name };
   };
-  const founders = isFounder ? saved.founders.map(present) : saved.founders;
   const added = told.filter((each) => !saved.members.some((member) => givenName(member.name) === each.name));
   const members = [...saved.members.map(present), ...added];
   const others = members.filter((member) => member.name !== name);
@@ -240,11 +227,6 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     services: given.services ?? saved.services,
     membership: "joined",
   };
-}
-
-/** Whether the node is a founder of a cluster that was restored or recovered from another cluster's data. */
-function continues(saved: SavedCluster | undefined, name: string): boolean {
-  return saved?.founders.some((founder) => founder.name === nameIn(saved, name)) === true;
 }
 
 /**

@@ -151,14 +151,14 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
   const self = { name: "n4", host: "far", port: 7561 };
   const consensus = new Map([["etcd", "paxos"]] as const);
   const services = ["etcd"];
-  const book = { clusterToken: "t", founders: [founder], members: [self, founder], services, consensus };
+  const book = { clusterToken: "t", founders: ["n1"], members: [self, founder], services, consensus };
   saveCluster(dataDir, book);
   // `--consensus` is ignored on a restart. A group may have switched protocols in the meantime, so the protocol
   // recorded in its data wins.
   for (const more of [{}, { join: "127.0.0.1:7501" }, { consensus: "etcd=raft" }]) {
     const settings = read(more);
     assert.equal(settings.membership, "joined");
-    assert.deepEqual([settings.founders, settings.cluster], [[founder], [founder, self]]);
+    assert.deepEqual([settings.founders, settings.cluster], [["n1"], [founder, self]]);
     assert.deepEqual([settings.clusterToken, settings.services], ["t", ["etcd"]]);
     assert.deepEqual(settings.consensus, consensus);
   }
@@ -198,9 +198,9 @@ test("a node that listens on all addresses needs one that others can connect to"
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-settings-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true }));
   // Save the cluster as `quorate restore` does when it runs without `--cluster`.
-  const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
+  const members = [{ name: "n1", host: "127.0.0.1", port: 0 }];
   const rest = { clusterToken: "t", services: ["etcd"], consensus: new Map() };
-  saveCluster(dataDir, { founders, members: founders, ...rest });
+  saveCluster(dataDir, { founders: ["n1"], members, ...rest });
   const flags = { dataDir, host: "0.0.0.0", insecure: true };
   assert.match(refusedNode(flags), wanted);
   const told = { ...base, ...flags, cluster: "n1=10.0.0.1:7501" };

@@ -19,9 +19,9 @@ const groupSchema = v.object({
   lastIndex: count,
   voters: v.array(text),
   learners: v.array(text),
-  /** Learners that become voters once they have caught up. */
   /** On the leader, the members that have answered it lately. */
   followers: v.optional(v.array(text)),
+  /** Learners that become voters once they have caught up. */
   promotable: v.optional(v.array(text), []),
   /** The consensus protocol that replicates the group. It is "" in reports from older releases. */
   engine: v.optional(text, ""),
@@ -80,7 +80,7 @@ const reportSchema = v.object({
   resumedAgoMs: v.optional(count),
   /** The flags that restrict clients' access. A joining node must be started with them too. */
   accessFlags: v.optional(v.array(text), []),
-  founders: v.optional(v.array(v.object({ name: text, peer: text })), []),
+  founders: v.optional(v.array(text), []),
   /** Removed members; their names cannot be reused. */
   removed: v.optional(v.array(text), []),
   pid: count,
@@ -197,7 +197,7 @@ export interface NodeReport {
   readonly heir?: string | undefined;
   readonly resumedAgoMs?: number | undefined;
   readonly accessFlags: readonly string[];
-  readonly founders: readonly { readonly name: string; readonly peer: string }[];
+  readonly founders: readonly string[];
   readonly removed: readonly string[];
   readonly pid: number;
   readonly healthy: boolean;

@@ -7,7 +7,7 @@ import type { Member, PreparedService, Service, StateSize } from "@quorate/servi
 import type { ClusterMembers } from "../members/cluster-members.ts";
 import { isMemberList } from "../members/member-list.ts";
 import { HTTP, PEER } from "../ports.ts";
-import { type CompleteSettings, foundersOf } from "../settings/node-settings.ts";
+import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { Availability } from "./availability.ts";
@@ -30,7 +30,7 @@ const COUNTERS = {
 
 type ReportedSettings = Pick<
   CompleteSettings,
-  "cluster" | "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept"
+  "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept"
 >;
 
 export class Reporter {
@@ -140,9 +140,7 @@ export class Reporter {
       heir,
       resumedAgoMs: charter?.resumedMs && Math.max(0, Date.now() - charter.resumedMs),
       accessFlags: settings.kept.accessFlags,
-      founders: foundersOf(settings, charter).map((founder) => {
-        return { name: founder.name, peer: formatAddress(founder) };
-      }),
+      founders: charter?.founders ?? settings.founders,
       removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed))],
       pid: process.pid,
       healthy: reason === "",

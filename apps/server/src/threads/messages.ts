@@ -24,7 +24,7 @@ export interface ThreadPlan {
   /** How many file descriptors the thread may use for connections to its ports. */
   readonly descriptors: number;
   readonly tls: PlainTls | undefined;
-  readonly host: Pick<ThreadHost, "founders" | "clusterToken" | "dataDir" | "group" | "version">;
+  readonly host: Pick<ThreadHost, "members" | "founders" | "dataDir" | "group" | "version">;
 }
 
 export interface PlainTls {

@@ -221,7 +221,7 @@ class ServiceThread {
 }
 
 function planOf({ name, ports }: Service, host: ServiceHost, settings: object): ThreadPlan {
-  const { node, tls, founders, clusterToken, dataDir, group, version } = host;
+  const { node, tls, members, founders, dataDir, group, version } = host;
   return {
     node: node.name,
     // The cast is safe because the logger was created with a `LogLevel`.
@@ -231,7 +231,7 @@ function planOf({ name, ports }: Service, host: ServiceHost, settings: object): 
     ports: Object.fromEntries(ports.map((port) => [port.name, host.listenAt(port.name)])),
     descriptors: ports.length === 0 ? 0 : lendDescriptors(),
     tls: tls instanceof RenewableTls ? plainTls(tls) : undefined,
-    host: { founders, clusterToken, dataDir, group, version },
+    host: { members, founders, dataDir, group, version },
   };
 }
 

@@ -252,7 +252,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       return ctx.reply(id, { type: "noted" });
     }
     if (type === "rollCall")
-      return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking, this.config.rollCallMs);
+      return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking, this.config.rollCallTicks);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);

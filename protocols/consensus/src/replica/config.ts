@@ -15,8 +15,8 @@ export interface ReplicaConfig {
   readonly waitingReads: number;
   /** Unanswered messages are sent again after a random delay between this time and twice this time. */
   readonly retryMs: number;
-  /** How long a roll call waits for a member at least. It also waits until it has repeated its question twice. */
-  readonly rollCallMs: number;
+  /** A roll call counts a member as absent after this many ticks of the retry timer. The first tick may come at once. */
+  readonly rollCallTicks: number;
   /** Maximum entry bytes applied in one step. A higher value delays heartbeats. */
   readonly applyBytes: number;
   /**
@@ -52,7 +52,7 @@ export const REPLICA_DEFAULTS: ReplicaConfig = Object.freeze({
   windowBytes: 16 << 20,
   waitingReads: 100_000,
   retryMs: 500,
-  rollCallMs: 1000,
+  rollCallTicks: 3,
   applyBytes: 1 << 20,
   checkpointBytes: 64 << 20,
   keepBytes: 16 << 20,

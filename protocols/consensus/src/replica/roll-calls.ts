@@ -11,11 +11,8 @@ import type { Attendance, Present, RollCall } from "./messages.ts";
 
 type Ctx = Pick<
   Context<VocabularyOf<{ Message: RollCall; Response: Attendance }>>,
-  "self" | "now" | "sendEagerly" | "replyEagerly"
+  "self" | "sendEagerly" | "replyEagerly"
 >;
-
-/** A roll call ends at this tick of the retry timer at the earliest. The other ticks repeat the question, which may have been lost. */
-const LAST_TICK = 3;
 
 interface Roll {
   readonly members: readonly NodeId[];
@@ -26,23 +23,16 @@ interface Roll {
 interface Pending extends Roll {
   /** For each member that has answered, whether it can serve clients. */
   readonly answers: Map<NodeId, boolean>;
+  /** The call ends after this many more ticks of the retry timer. The others repeat the question, which may have been lost. */
   ticks: number;
-  /** Until this time, the members that have not answered may just be slow. */
-  readonly patientUntil: number;
 }
 
 export class RollCalls {
   private readonly pending: Map<RequestId, Pending> = new Map();
 
   /** Asks the members whether they work. The request `id` is answered as soon as enough of them do. */
-  begin(ctx: Ctx, epoch: number, id: RequestId, { members, needed }: Roll, isWorking: boolean, waitMs: number): void {
-    const call = {
-      members,
-      needed,
-      answers: new Map([[ctx.self, isWorking]]),
-      ticks: 0,
-      patientUntil: ctx.now + waitMs,
-    };
+  begin(ctx: Ctx, epoch: number, id: RequestId, { members, needed }: Roll, isWorking: boolean, ticks: number): void {
+    const call = { members, needed, answers: new Map([[ctx.self, isWorking]]), ticks };
     this.pending.set(id, call);
     if (!this.conclude(ctx, id, call)) ask(ctx, epoch, id, call);
   }
@@ -57,16 +47,16 @@ export class RollCalls {
   /** Called on each tick of the retry timer. */
   repeat(ctx: Ctx, epoch: number): void {
     for (const [id, call] of this.pending) {
-      call.ticks++;
+      call.ticks--;
       if (!this.conclude(ctx, id, call)) ask(ctx, epoch, id, call);
     }
   }
 
   /** Answers the request if its result is known. Returns whether it was. */
-  private conclude(ctx: Ctx, id: RequestId, { members, needed, answers, ticks, patientUntil }: Pending): boolean {
+  private conclude(ctx: Ctx, id: RequestId, { members, needed, answers, ticks }: Pending): boolean {
     const hasMajority = members.filter((member) => answers.get(member) === true).length >= needed;
     const absent = members.filter((member) => !answers.has(member));
-    if (!hasMajority && absent.length > 0 && (ticks < LAST_TICK || ctx.now < patientUntil)) return false;
+    if (!hasMajority && absent.length > 0 && ticks > 0) return false;
     this.pending.delete(id);
     const unable = members.filter((member) => answers.get(member) === false);
     ctx.replyEagerly(id, { type: "attendance", hasMajority, absent, unable });

@@ -3,7 +3,7 @@
  * connections, and hosts the replicated groups that share them. See docs/internals/tours/host.md for a tour.
  */
 
-import type { Origin, PeerStanding, Standing } from "@quorate/consensus/admission";
+import type { Charter, Origin, PeerStanding, Standing } from "@quorate/consensus/admission";
 import { messageOf, type NodeId, type Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
@@ -145,9 +145,14 @@ export class Node {
     return this.standing?.charter?.id ?? "";
   }
 
+  /** What the cluster's founders have agreed on. It is known from the beginning of the start, if the disk has a cluster. */
+  get charter(): Charter | undefined {
+    return this.standing?.charter ?? this.admission.storedCharter;
+  }
+
   /** What the cluster has begun with, or else what this node would found one with. */
   get origin(): Origin {
-    return this.standing?.charter?.origin ?? this.admission.origin;
+    return this.charter?.origin ?? this.admission.origin;
   }
 
   /** What the admission process has last decided. It is undefined before the start. */

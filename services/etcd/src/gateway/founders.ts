@@ -13,19 +13,15 @@ import { formatUrl, type ServerUrl } from "@quorate/net";
 
 import type { Founding } from "./members.ts";
 
-/** Returns the terms on which `quorate etcd` founds a cluster: a line with the name and the peer URL of each founder. */
+/** Returns the terms on which `quorate etcd` founds a cluster: the peer URL of each founder, as a query string. */
 export function foundingTerms(founders: readonly (ServerUrl & { readonly name: string })[]): string {
-  const lines = founders.map((founder) => `${founder.name} ${formatUrl(founder)}`);
-  return lines.toSorted().join("\n");
+  const urls = founders.map((founder): [string, string] => [founder.name, formatUrl(founder)]);
+  return new URLSearchParams(urls.toSorted(([a], [b]) => (a < b ? -1 : 1))).toString();
 }
 
 /** Returns the inputs for etcd's formulas for ids. */
 export function foundingOf(names: readonly NodeId[], { state, replaces, terms }: Origin): Founding {
-  const urlOf = (name: NodeId) =>
-    terms
-      .split("\n")
-      .find((line) => line.startsWith(`${name} `))
-      ?.slice(name.length + 1);
-  const founders = new Map(names.map((name) => [name, { peerUrls: [urlOf(name) ?? name], clientUrls: [] }]));
+  const urls = new URLSearchParams(terms);
+  const founders = new Map(names.map((name) => [name, { peerUrls: [urls.get(name) ?? name], clientUrls: [] }]));
   return { founders, salt: state + replaces.join() };
 }

@@ -18,8 +18,8 @@ export interface ServerPlacement {
   readonly name: string;
   /** The node's directory. */
   readonly dataDir: string;
-  /** The servers with which an empty directory would found an ensemble. Without this one, it can only join. */
-  readonly founders: readonly Member[];
+  /** The servers with which an empty directory would found an ensemble. They are sorted. Without this one, it can only join. */
+  readonly founders: readonly string[];
   readonly members: readonly Member[];
   /** The `group.N` and `weight.N` lines. Servers that differ in them found nothing, because their quorums might not intersect. */
   readonly terms: string;
@@ -58,14 +58,15 @@ export function placeOf(
   const alone = [{ name, host: "127.0.0.1", port: 0 }];
   const listed = servers.map((server) => memberOf(server, memberName(server.id, names)));
   const members = merged(saved?.members ?? (servers.length === 0 ? alone : []), listed);
-  const voters = servers.filter(({ isObserver }) => !isObserver).map((server) => memberOf(server));
-  const founders = saved?.founders ?? (voters.length === 0 ? alone : voters);
+  const voters = servers.filter(({ isObserver }) => !isObserver).map((server) => `${server.id}`);
+  const founders = (saved?.founders ?? (voters.length === 0 ? [name] : voters)).toSorted();
   const place = { name, dataDir, members, founders, terms: groups?.lines.join("\n") ?? "" };
   checkGroups(place);
-  const founded = founders.map((founder) => founder.name).toSorted();
-  const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? founded;
-  if (grouped.toSorted().join() !== founded.join()) {
-    throw new ZooConfigError(`${file}: the ensemble was founded by the servers ${founded.join(", ")}; ${FIXED_GROUPS}`);
+  const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? founders;
+  if (grouped.toSorted().join() !== founders.join()) {
+    throw new ZooConfigError(
+      `${file}: the ensemble was founded by the servers ${founders.join(", ")}; ${FIXED_GROUPS}`,
+    );
   }
   return place;
 }

@@ -29,7 +29,7 @@ function configure(t: TestContext, id: number, zxid: number, secondElectionPort:
 async function prepare(t: TestContext, changes: object = {}) {
   const holder = configure(t, 2, 22);
   const { machine, state } = await readConverted(holder, assert.fail);
-  const founders = [1, 2, 3].map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
+  const founders = ["1", "2", "3"];
   const origin = { state: `converted-16-0-${state.hash}`, terms: "" };
   const groups = [{ lastIndex: 1, leader: null }];
   const status = { origin, founders, groups };
@@ -71,7 +71,7 @@ test("a server that has had a leader does not hand out its tree", async (t) => {
 
 test("the state of an ensemble with other founders or groups does not count", async (t) => {
   const origin = { state: "converted-16-0-ab", terms: "group.1=1:2:3" };
-  for (const changes of [{ founders: [{ name: "2", peer: `${HOST}:11` }] }, { origin }]) {
+  for (const changes of [{ founders: ["2"] }, { origin }]) {
     const { config, place } = await prepare(t, changes);
     assert.equal(await fetchLaterTree(config, place, signal), undefined);
   }

@@ -49,22 +49,17 @@ export interface Beginning {
 /** The part of a node's status that is read here. */
 interface Status {
   readonly origin: { readonly state: string; readonly terms: string };
-  readonly founders: readonly { readonly name: string }[];
+  readonly founders: readonly string[];
   readonly groups: readonly { readonly leader: string | null }[];
 }
 
 /** Asks the other servers what they have begun with. Those that do not answer are left out. */
 export async function queryBeginnings(config: ZooConfig, place: Founder): Promise<readonly Beginning[]> {
-  const namesOf = ({ founders }: Founder | Status): string =>
-    founders
-      .map(({ name }) => name)
-      .toSorted()
-      .join();
   const ask = async (server: ConfiguredServer): Promise<readonly Beginning[]> => {
     // The cast is unchecked, but any other answer throws below, and is treated as no answer.
     const status = (await readJson(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
-    const { origin, groups } = status;
-    const isPartner = !server.isObserver && namesOf(status) === namesOf(place) && origin.terms === place.terms;
+    const { origin, founders, groups } = status;
+    const isPartner = !server.isObserver && founders.join() === place.founders.join() && origin.terms === place.terms;
     return [{ id: server.id, state: parseState(origin.state), hasLeader: groups[0]!.leader !== null, isPartner }];
   };
   const others = config.servers.filter(({ id }) => id !== config.id);

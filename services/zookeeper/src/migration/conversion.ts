@@ -15,6 +15,7 @@ import { reasonOf } from "@quorate/service/settings";
 import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
 
 import { ZooConfigError } from "../compat/config-error.ts";
+import type { ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import { GROUP } from "../settings.ts";
 import { sessionCodec } from "../state/results.ts";
@@ -29,13 +30,7 @@ import { exportTree, loadCommands } from "./transfer.ts";
 const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
 /** What a conversion needs to know about a server that founds the new cluster. */
-export interface Founder {
-  readonly name: string;
-  readonly dataDir: string;
-  readonly clusterToken: string;
-  readonly terms: string;
-  readonly founders: readonly { readonly name: string }[];
-}
+export type Founder = Omit<ServerPlacement, "members"> & { readonly clusterToken: string };
 
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
 const REPLACED = "quorate.replaced";
@@ -147,11 +142,10 @@ export async function writeConverted(
   { machine, state }: Converted,
   former: "keep" | "delete",
 ): Promise<void> {
-  const { name, dataDir, clusterToken: seed } = place;
+  const { name, dataDir, founders, clusterToken: seed } = place;
   const origin = { state: `converted-${state.zxid.toString(16)}-${state.epoch}-${state.hash}`, replaces: [] };
   const fresh = `${dataDir}.tmp`;
   fs.rmSync(fresh, { recursive: true, force: true });
-  const founders = place.founders.map((founder) => founder.name);
   const first = firstState(GROUP.groupId, { name: GROUP.name, machine }, config.engine);
   await writeMember({ name, dataDir: fresh, founders, seed, origin }, [first]);
   writeSmallFile(path.join(fresh, SOURCES), { files: fingerprintOf(config, place) });
@@ -172,20 +166,12 @@ export function stateIn(dataDir: string): ConvertedState | undefined {
 }
 
 /** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
-function fingerprintOf(config: ZooConfig, place: Founder): string {
+function fingerprintOf(config: ZooConfig, { founders, clusterToken, terms }: Founder): string {
   const files = originalPaths(config).map((file) => {
     const { size, mtimeMs } = fs.statSync(file);
     return `${path.basename(file)} ${size} ${mtimeMs}`;
   });
-  const founders = place.founders.map(({ name }) => name);
-  const facts = [
-    files.toSorted(),
-    founders.toSorted(),
-    place.clusterToken,
-    place.terms,
-    config.engine,
-    config.hasOldTtlNodes,
-  ];
+  const facts = [files.toSorted(), founders, clusterToken, terms, config.engine, config.hasOldTtlNodes];
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex");
 }
 

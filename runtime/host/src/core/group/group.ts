@@ -342,7 +342,7 @@ export class Group<Result> {
 
   /**
    * Asks these members whether they can serve clients, until `needed` of them can. If some are down, that takes up to three
-   * seconds, or two election timeouts if those are longer.
+   * seconds, or at least two election timeouts.
    * @throws HostError `rejected` or `timeout`.
    */
   async rollCall(

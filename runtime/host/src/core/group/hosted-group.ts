@@ -112,8 +112,8 @@ export function hostGroup<Result>(
   const { id, name, machine, engine = "raft" } = options;
   const log = virtualLog(engine, { voters: [] }, options.log ?? {});
   // A member counts as absent only when it has been silent for long enough to lose its leadership, too.
-  const rollCallMs = Math.max(REPLICA_DEFAULTS.rollCallMs, 2 * (options.log?.electionMs ?? 0));
-  const config = { ...REPLICA_DEFAULTS, rollCallMs, ...options.replica };
+  const rollCallTicks = 1 + Math.max(2, Math.ceil((2 * (options.log?.electionMs ?? 0)) / REPLICA_DEFAULTS.retryMs));
+  const config = { ...REPLICA_DEFAULTS, rollCallTicks, ...options.replica };
   const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
   const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });

@@ -6,6 +6,7 @@
 import {
   type AdmissionMessage,
   admissionMessageCodec,
+  type Charter,
   NO_ORIGIN,
   type Origin,
   type Standing,
@@ -27,9 +28,10 @@ import {
   rejectDirectory,
   setAsideIfRejected,
   unmark,
+  writeOrigin,
 } from "./disk-standing.ts";
 import { checkFormerLogs, markHasPeers } from "./former-logs.ts";
-import { PageFile } from "./page-file.ts";
+import { PageFile, readPage } from "./page-file.ts";
 import type { PeerAddresses } from "./peer-addresses.ts";
 
 /** How often a node that belongs to no cluster looks for the file that `quorate init` writes. */
@@ -53,6 +55,8 @@ export class NodeAdmission {
   process: HostedAdmission | undefined;
   /** What a cluster would begin with if this directory founded one. {@link prepare} reads it. */
   origin: Origin = NO_ORIGIN;
+  /** The charter that {@link prepare} has found on the disk. */
+  storedCharter: Charter | undefined;
   private readonly options: NodeOptions;
   private readonly node: Surroundings;
   private pageFile: PageFile | undefined;
@@ -85,9 +89,11 @@ export class NodeAdmission {
    */
   async prepare(): Promise<void> {
     const { logger } = this.node;
-    const aside = this.mayRejoin ? await setAsideIfRejected(this.options.dataDir) : undefined;
+    const { dataDir, terms = "" } = this.options;
+    const aside = this.mayRejoin ? await setAsideIfRejected(dataDir) : undefined;
     if (aside !== undefined) logger.warn(`the rejected data was moved to ${aside}`);
-    this.origin = { ...NO_ORIGIN, ...readOrigin(this.options.dataDir), terms: this.options.terms ?? "" };
+    this.storedCharter = readPage(dataDir)?.charter;
+    this.origin = { ...NO_ORIGIN, ...readOrigin(dataDir), terms };
     this.hasFormerLog = await checkFormerLogs(this.options, logger);
   }
 
@@ -108,6 +114,8 @@ export class NodeAdmission {
     const { node } = this;
     const { name, dataDir } = this.options;
     markIndependent(dataDir, this.options.isIndependent === true);
+    // This mends a copy of the file that is damaged, and otherwise changes nothing.
+    if (this.origin.state !== "") writeOrigin(dataDir, this.origin);
     let firstError: unknown;
     const pageFile = new PageFile(dataDir, {
       onDurable: (place) => process.hosted.onDurable(place),
