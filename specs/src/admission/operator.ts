@@ -42,7 +42,7 @@ export const DEEDS = [
 export type Deed = (typeof DEEDS)[number];
 
 /** How far the operator may go when it wipes founders. */
-export type Recklessness = "careful" | "foundsAgain" | "losesMajority";
+type Recklessness = "careful" | "foundsAgain" | "losesMajority";
 
 const MOST_MEMBERS = 5;
 /** The interval at which the operator repeats a change of members in the groups that do not have it yet. */

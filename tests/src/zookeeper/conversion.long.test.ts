@@ -105,7 +105,7 @@ test("a server that may have voted keeps its tree, although another one has late
   ensemble.launch(3);
   await logs(3, /3 serves/);
   const config = readZooConfig(ensemble.file(1));
-  const place = { ...placeOf(config), clusterToken: "quorate" };
+  const place = placeOf(config, "quorate");
   await convert(config, place, assert.fail);
   await until("server 3 reports its state", async () =>
     (await queryBeginnings(config, place)).some(({ id, state }) => id === 3 && state),

@@ -70,8 +70,5 @@ test("a rehearsal reads a copy in place of the directories in zoo.cfg, and needs
 
 test("a rehearsal fails if the converted server would reject writes", async (t) => {
   const config = readZooConfig(prepare(t).file);
-  await assert.rejects(
-    rehearse(config, { ...placeOf(config), clusterToken: "quorate" }, 1000, assert.fail),
-    /set QUORATE_ZOOKEEPER_BYTES/,
-  );
+  await assert.rejects(rehearse(config, placeOf(config, "quorate"), 1000, assert.fail), /set QUORATE_ZOOKEEPER_BYTES/);
 });

@@ -4,6 +4,7 @@
  */
 
 import {
+  type Asked,
   fetchMembers,
   fetchStatus,
   fetchStatuses,
@@ -73,12 +74,9 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
       .map((member) => [member.name, member.http]),
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
-  const left = [...members].filter(([name]) => !answered.has(name)).map(([name, http]) => ({ name, http }));
+  const listed = Array.from(members, ([name, http]) => ({ name, http }));
   const relay = seeds.find(mustRelay)?.endpoint;
-  const more =
-    relay === undefined
-      ? (await fetchStatuses(left, reports, options)).map((result, at) => ({ endpoint: left[at]!.http, result }))
-      : await fetchMembers(relay, options);
+  const more = await (relay === undefined ? fetchStatuses(listed, reports, options) : fetchMembers(relay, options));
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
@@ -124,15 +122,8 @@ function isMember(name: string, nodes: readonly SurveyedNode[]): boolean {
   return name === "?" || leaders.length === 0 || listed.some((member) => member.name === name);
 }
 
-interface Asked {
-  readonly endpoint: string;
-  readonly result: StatusResult;
-}
-
-async function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly Asked[]> {
-  const results = endpoints.map((endpoint) => fetchStatus(endpoint, options));
-  const all = await Promise.all(results);
-  return endpoints.map((endpoint, at) => ({ endpoint, result: all[at]! }));
+function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly Asked[]> {
+  return Promise.all(endpoints.map(async (endpoint) => ({ endpoint, result: await fetchStatus(endpoint, options) })));
 }
 
 function unreachable(seeds: readonly Asked[]): CliError {

@@ -61,7 +61,7 @@ export function rehearseConversion(
     if (copy === undefined && logDir !== undefined) throw new ZooConfigError("--log-dir needs the copy of dataDir too");
     const config = readZooConfig(file, optionsOf(file, properties), directories);
     for (const note of config.notes) terminal.warn(`${file}: ${note}`);
-    const place = { ...placeOf(config), clusterToken: tokenOf() };
+    const place = placeOf(config, tokenOf());
     const settings = settingsReader(
       place,
       config,

@@ -8,8 +8,6 @@ import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { type FromZooConfig, type ServerPlacement, translate, type ZooConfig } from "@quorate/zookeeper";
 
-export type Place = ServerPlacement & Pick<CompleteSettings, "clusterToken" | "isJoiner">;
-
 /**
  * Returns a function that provides the settings for one start of the node. Later calls of that function reload the key
  * stores and renew the certificates for clients.
@@ -17,7 +15,7 @@ export type Place = ServerPlacement & Pick<CompleteSettings, "clusterToken" | "i
  * @param read - Reads the `zoo.cfg` again.
  */
 export function settingsReader(
-  place: Place,
+  place: ServerPlacement,
   zooConfig: ZooConfig,
   read: () => ZooConfig,
   onFatal: FromZooConfig["onFatal"],

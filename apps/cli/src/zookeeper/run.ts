@@ -33,6 +33,7 @@ import {
   parseState,
   placeOf,
   queryBeginnings,
+  type ServerPlacement,
   stateIn,
   unconvertedFiles,
   type ZooConfig,
@@ -42,7 +43,7 @@ import {
 import { ParentChannel } from "../ipc.ts";
 import { runNode } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { type Place, settingsReader } from "./node-settings.ts";
+import { settingsReader } from "./node-settings.ts";
 
 /** The pause before the node starts again, in milliseconds. */
 const REJOIN_MS = 500;
@@ -113,7 +114,7 @@ export class ZooKeeperProcess {
   }
 
   /** Combines `zoo.cfg` with what the node's directory says about the server. */
-  private async readPlace(): Promise<Place> {
+  private async readPlace(): Promise<ServerPlacement> {
     const { config, nextName } = this;
     const dataDir = nodeDirectory(config);
     const saved = readSavedCluster(dataDir, REMEDY);
@@ -125,17 +126,17 @@ export class ZooKeeperProcess {
     }
     const identity = await DataDirectory.identityOf(dataDir);
     const savedName = memberName(config.id, saved?.members.map(({ name }) => name) ?? []);
-    const place = placeOf(config, identity?.nodeId ?? savedName ?? nextName, saved);
-    const mayFound = saved !== undefined || newer !== undefined || mayBeginEmpty(config);
-    if (!mayFound) this.report(`this server founds nothing without the file ${INITIALIZE}: db.autocreate is false`);
-    return { ...place, clusterToken: saved?.clusterToken ?? tokenOf(), founders: mayFound ? place.founders : [] };
+    const place = placeOf(config, saved?.clusterToken ?? tokenOf(), identity?.nodeId ?? savedName ?? nextName, saved);
+    if (saved !== undefined || newer !== undefined || mayBeginEmpty(config)) return place;
+    this.report(`this server founds nothing without the file ${INITIALIZE}: db.autocreate is false`);
+    return { ...place, founders: [] };
   }
 
   /**
    * Converts ZooKeeper's files, if there are any. A server that comes too late to found the ensemble with them begins empty
    * instead, and gets the tree from the leader.
    */
-  private async withData(place: Place): Promise<Place> {
+  private async withData(place: ServerPlacement): Promise<ServerPlacement> {
     const { config } = this;
     const { name, dataDir, founders } = place;
     if (unconvertedFiles(config).length === 0) return place;
@@ -145,12 +146,12 @@ export class ZooKeeperProcess {
     const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
     if (isLate && own !== undefined) await this.setAside(dataDir, "the others have begun with another state");
     const hasJoined = own === undefined && readPage(dataDir)?.charter !== undefined;
-    if (isLate || hasJoined || !founders.includes(name)) return { ...place, isJoiner: true };
+    if (isLate || hasJoined || !founders.includes(name)) return { ...place, founders: [] };
     this.report(`this server begins with ${describeState(await convert(config, place, (text) => this.report(text)))}`);
     return place;
   }
 
-  private async adopt(place: Place, { message, fetched }: Overtaken): Promise<void> {
+  private async adopt(place: ServerPlacement, { message, fetched }: Overtaken): Promise<void> {
     const isAdopted = await adoptTree(this.config, place, fetched);
     this.report(
       `${message}, ${isAdopted ? "and this server has copied it" : "but this server must choose again, because one of the two has changed meanwhile"}`,
@@ -163,7 +164,7 @@ export class ZooKeeperProcess {
     this.reported = text;
   }
 
-  private async runAt(place: Place): Promise<void> {
+  private async runAt(place: ServerPlacement): Promise<void> {
     const { config, terminal, signal } = this;
     if (signal.aborted) return;
     const failed = new AbortController();
@@ -179,7 +180,7 @@ export class ZooKeeperProcess {
         onFatal(error);
       }
     };
-    if (unconvertedFiles(config).length > 0 && place.isJoiner !== true)
+    if (unconvertedFiles(config).length > 0 && place.founders.length > 0)
       void this.watch(place, hasLeader.signal, onFatal);
     const parent = new ParentChannel();
     try {
@@ -195,7 +196,7 @@ export class ZooKeeperProcess {
    * Records that the server has a leader. From then on, ZooKeeper's files are out of date.
    * @throws ZooConfigError if the server has joined an ensemble that does not fit those files or its `zoo.cfg`.
    */
-  private settle(place: Place): void {
+  private settle(place: ServerPlacement): void {
     const { config } = this;
     const { dataDir } = place;
     if (readSavedCluster(dataDir, REMEDY) !== undefined) return;
@@ -203,14 +204,14 @@ export class ZooKeeperProcess {
     const isConverted = parseState(readPage(dataDir)?.charter?.origin.state) !== undefined;
     if (!isConverted && unconvertedFiles(config).length > 0) throw beganWithout(config);
     markConverted(config);
-    const { founders } = placeOf(config);
+    const { founders } = placeOf(config, place.clusterToken);
     const consensus = new Map([["zookeeper", config.engine]]);
     saveCluster(dataDir, { ...place, founders, services: ["zookeeper"], consensus });
     rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
   }
 
   /** Until a server with converted data has a leader, looks whether it should begin with another server's data instead. */
-  private async watch(place: Place, signal: AbortSignal, onFatal: (error: Error) => void): Promise<void> {
+  private async watch(place: ServerPlacement, signal: AbortSignal, onFatal: (error: Error) => void): Promise<void> {
     const hasEnded = (): boolean => signal.aborted;
     const own = stateIn(place.dataDir);
     for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
@@ -231,7 +232,7 @@ export class ZooKeeperProcess {
    * Prepares the node's next start after an error.
    * @throws the same error, or one in ZooKeeper's terms, if the server must stop instead.
    */
-  private async leave({ name, dataDir }: Place, error: unknown): Promise<void> {
+  private async leave({ name, dataDir }: ServerPlacement, error: unknown): Promise<void> {
     const code = error instanceof ServerError ? error.data.code : undefined;
     const cause = error instanceof ServerError ? error.cause : error;
     if (cause instanceof HostError && cause.data.code === "lostData" && this.config.groups !== undefined) {

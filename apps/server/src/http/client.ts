@@ -2,6 +2,7 @@ export { type GroupReport, type NodeReport } from "../status/report-schema.ts";
 export {
   callOperation,
   download,
+  type Asked,
   fetchMembers,
   fetchStatus,
   fetchStatuses,

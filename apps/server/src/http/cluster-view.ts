@@ -7,7 +7,7 @@ import type { NodeHistory } from "../status/history.ts";
 import type { MemberReport, NodeReport } from "../status/report-schema.ts";
 import { type RequestOptions, fetchHistory, fetchStatuses, type StatusResult } from "./requests.ts";
 
-export interface SeenMember extends MemberReport {
+interface SeenMember extends MemberReport {
   /** The member's status report. Absent if the member did not answer. */
   readonly report?: NodeReport;
   /** Explains why `report` is absent. */
@@ -66,17 +66,14 @@ export class ClusterView {
 
   private async gather(): Promise<ClusterReport> {
     const own = await this.options.report();
-    const others = own.members.filter((member) => member.name !== own.name);
-    const results = await fetchStatuses(others, [own], this.options.request);
-    const members = own.members.map((member) => seen(member, results[others.indexOf(member)], own));
+    const asked = await fetchStatuses(own.members, [own], this.options.request);
+    const members = own.members.map((member, at) => seen(member, asked[at]!.result, own));
     const { name, clusterId, version } = own;
     return { answeredBy: name, clusterId, version, members };
   }
 }
 
-/** @param asked - The member's answer, or undefined if it is this node. */
-function seen(member: MemberReport, asked: StatusResult | undefined, own: NodeReport): SeenMember {
-  if (asked === undefined) return { ...member, report: own };
+function seen(member: MemberReport, asked: StatusResult, own: NodeReport): SeenMember {
   if (asked.type === "noAnswer") return { ...member, reason: asked.reason };
   const { report } = asked;
   // A node that belongs to no cluster yet has no id.

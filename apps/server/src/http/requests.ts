@@ -24,6 +24,11 @@ export interface RequestOptions {
 
 export type StatusResult = { readonly type: "report"; readonly report: NodeReport } | NoAnswer;
 
+export interface Asked {
+  readonly endpoint: string;
+  readonly result: StatusResult;
+}
+
 export type OperationResult =
   | { readonly type: "done"; readonly value: unknown }
   /** The node refused the operation. `code` is meant for programs, and `reason` for people. */
@@ -59,15 +64,22 @@ export async function fetchStatus(endpoint: string, options: RequestOptions): Pr
 /**
  * Gets the status of members, in their order. One that is down should not hold the others up, so the timeout is short. But
  * the leaders know better than a timeout who is running, so those whom they vouch for are asked again with more patience.
- * @param known - The reports that the caller has already.
+ * @param known - The reports that the caller has already. Their members are not asked again.
  */
 export async function fetchStatuses(
   members: readonly { readonly name: string; readonly http: string }[],
   known: readonly NodeReport[],
   options: RequestOptions,
-): Promise<readonly StatusResult[]> {
-  const results = await Promise.all(members.map(({ http }) => fetchStatus(http, options)));
-  const reports = [...known, ...results.flatMap((result) => (result.type === "report" ? [result.report] : []))];
+): Promise<readonly Asked[]> {
+  const ask = async (name: string, endpoint: string, timeoutMs: number): Promise<Asked> => {
+    const report = known.find((each) => each.name === name);
+    const result = report
+      ? ({ type: "report", report } as const)
+      : await fetchStatus(endpoint, { ...options, timeoutMs });
+    return { endpoint, result };
+  };
+  const first = await Promise.all(members.map(({ name, http }) => ask(name, http, options.timeoutMs)));
+  const reports = first.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   const running = reports.flatMap(({ groups, peers }) => {
     const connected = Object.keys(peers).filter((name) => peers[name]);
     // If the leader is one of the slow ones, its followers' connections must stand in for its word.
@@ -76,22 +88,17 @@ export async function fetchStatuses(
       leader !== null && isLeaderSlow(leader) ? connected : followers,
     );
   });
-  const patient = { ...options, timeoutMs: PATIENT_MS };
-  return Promise.all(
-    members.map(async ({ name, http }, at) => {
-      return results[at]!.type === "noAnswer" && running.includes(name) ? fetchStatus(http, patient) : results[at]!;
-    }),
-  );
+  const again = members.map(async ({ name, http }, at) => {
+    return first[at]!.result.type === "noAnswer" && running.includes(name) ? ask(name, http, PATIENT_MS) : first[at]!;
+  });
+  return Promise.all(again);
 }
 
 /**
  * Asks the node at `host:port` for the status of all members. Returns an empty list if it does not answer, and never
  * throws.
  */
-export async function fetchMembers(
-  endpoint: string,
-  options: RequestOptions,
-): Promise<readonly { readonly endpoint: string; readonly result: StatusResult }[]> {
+export async function fetchMembers(endpoint: string, options: RequestOptions): Promise<readonly Asked[]> {
   // That node may itself have to wait for a slow member.
   const patient = { ...options, timeoutMs: 2 * PATIENT_MS };
   const answer = await exchange(endpoint, "/cluster", undefined, patient).catch(() => undefined);

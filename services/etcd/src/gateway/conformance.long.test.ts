@@ -74,6 +74,7 @@ suite("the etcd gateway passes the suite for gateways", () => {
         group,
         store: machine,
         founding: () => ({ founders: members, salt: "" }),
+        urlsOf: (name: string) => members.get(name),
         requestTimeoutMs: timeoutMs,
       };
       const server = new EtcdServer({ ...options, settings: defaultsOf(table), requestClock: clock });

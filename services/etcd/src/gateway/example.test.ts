@@ -33,7 +33,8 @@ test("the example of the README runs", async () => {
   const store = new EtcdStore();
   const group = node.replicate({ id: 1, name: "etcd", machine: store });
 
-  const server = new EtcdServer({ node, group, store, settings, founding: () => ({ founders: members, salt: "" }) });
+  const founding = () => ({ founders: members, salt: "" });
+  const server = new EtcdServer({ node, group, store, settings, founding, urlsOf: (name) => members.get(name) });
   // The example of the README ends here.
   await node.start();
   const { host, port } = await server.listen({ host: "127.0.0.1", port: 0 });

@@ -53,7 +53,7 @@ export interface Member {
   readonly address: Address;
 }
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "founding" | "settings"> &
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "founding" | "urlsOf" | "settings"> &
   Partial<EtcdSettings>;
 
 export class TestCluster {
@@ -99,6 +99,7 @@ export class TestCluster {
           group,
           store,
           founding: () => ({ founders: members, salt: "" }),
+          urlsOf: (each, at) => (at === "" ? members.get(each) : { peerUrls: [`http://${at}`], clientUrls: [] }),
           ...this.options,
         });
         return { group, store, server, close: () => server.close(0) };

@@ -48,11 +48,8 @@ export interface EtcdServerOptions {
   readonly settings: MemberSettings;
   /** Returns what the ids of the cluster and its founders are computed from. */
   readonly founding: () => Founding;
-  /**
-   * Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. By
-   * default, founders keep their initial URLs, and other members have only a peer URL.
-   */
-  readonly urlsOf?: (node: NodeId, address: string) => MemberUrls | undefined;
+  /** Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. */
+  readonly urlsOf: (node: NodeId, address: string) => MemberUrls | undefined;
   /** Carries out membership changes. By default, only this group's membership is changed. */
   readonly change?: ChangeMembers;
   readonly denials?: Denials;
@@ -142,7 +139,7 @@ export class EtcdServer {
     const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps, maxConcurrentStreams };
     const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);
     const token = options.clusterToken ?? "quorate";
-    const memberList = memberListOf(options, token);
+    const memberList = new MemberList({ ...options, self: node.name, token });
     const headers = new Headers(memberList, () => group.log.term);
     this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
     const callers = new Callers(store, this.tokens, member?.certificatesNameUsers);
@@ -296,17 +293,4 @@ function reportSpace(capacity: Capacity, { node, group, store }: EtcdServerOptio
     const remedy = "delete keys and run quorate kv compact, or raise the quota on all members";
     node.logger.warn(facts, `${group.name} is full, and rejects puts, leases and locks: ${remedy}`);
   });
-}
-
-/** The default for `urlsOf`: founders keep their initial URLs, and other members have only a peer URL. */
-function urlsFrom(founding: () => Founding): NonNullable<EtcdServerOptions["urlsOf"]> {
-  return (name, address) => {
-    if (address === "") return founding().founders.get(name);
-    return { peerUrls: [`http://${address}`], clientUrls: [] };
-  };
-}
-
-function memberListOf(options: EtcdServerOptions, token: string): MemberList {
-  const { node, group, founding, urlsOf = urlsFrom(founding) } = options;
-  return new MemberList({ self: node.name, founding, token, group, urlsOf });
 }

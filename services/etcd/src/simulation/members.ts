@@ -88,13 +88,8 @@ export class EtcdMembers {
     const { urls } = this;
     const router = new SimulatedPort();
     const urlsOf = (node: NodeId): MemberUrls | undefined => urls.get(node);
-    const memberList = new MemberList({
-      self,
-      founding: () => ({ founders: urls, salt: "" }),
-      token: TOKEN,
-      group,
-      urlsOf,
-    });
+    const founding = () => ({ founders: urls, salt: "" });
+    const memberList = new MemberList({ self, founding, token: TOKEN, group, urlsOf });
     const headers = new Headers(memberList, () => group.log.term);
     const callers = new Callers(store, { callerOf: () => undefined });
     const newLeaseId = (): string =>

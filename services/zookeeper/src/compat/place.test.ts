@@ -26,19 +26,19 @@ function configure(t: TestContext): ZooConfig {
 }
 
 test("the participants in zoo.cfg are the founders, and all its servers are members", (t) => {
-  const { name, founders, members } = placeOf(configure(t));
+  const { name, founders, members } = placeOf(configure(t), "token");
   assert.deepEqual([name, founders.join(), namesOf(members)], ["3", "1,2,3", "1,2,3,4"]);
 });
 
 test("a server that was removed gets its next name, under which it is no founder", (t) => {
-  const { founders, members } = placeOf(configure(t), nameAfter(nameAfter("3")));
+  const { founders, members } = placeOf(configure(t), "token", nameAfter(nameAfter("3")));
   assert.deepEqual([founders.join(), namesOf(members)], ["1,2,3", "1,2,3+3,4"]);
 });
 
 test("a saved cluster supplies the names, and zoo.cfg the addresses", (t) => {
   const founders = ["n2", "n3", "n7"];
   const saved = founders.map((name, port) => ({ name, host: "elsewhere", port }));
-  const { members } = placeOf(configure(t), "n3", { founders, members: saved });
+  const { members } = placeOf(configure(t), "token", "n3", { founders, members: saved });
   assert.deepEqual(
     members.map(({ name, port }) => `${name} ${port}`),
     ["n7 2", "1 11", "n2 12", "n3 13", "4 14"],
@@ -46,7 +46,7 @@ test("a saved cluster supplies the names, and zoo.cfg the addresses", (t) => {
 });
 
 test("a server refuses the data of another number, such as that of a single server", (t) => {
-  assert.throws(() => placeOf(configure(t), "1"), /has the data of server 1, not of server 3/);
+  assert.throws(() => placeOf(configure(t), "token", "1"), /has the data of server 1, not of server 3/);
 });
 
 test("with db.autocreate=false only a server with the file initialize founds an empty ensemble", (t) => {

@@ -18,6 +18,7 @@ export interface ServerPlacement {
   readonly name: string;
   /** The node's directory. */
   readonly dataDir: string;
+  readonly clusterToken: string;
   /** The servers with which an empty directory would found an ensemble. They are sorted. Without this one, it can only join. */
   readonly founders: readonly string[];
   readonly members: readonly Member[];
@@ -44,6 +45,7 @@ export function nodeDirectory({ dataLogDir }: ZooConfig): string {
  */
 export function placeOf(
   config: ZooConfig,
+  clusterToken: string,
   name: string = `${config.id}`,
   saved?: Pick<ServerPlacement, "founders" | "members">,
 ): ServerPlacement {
@@ -60,7 +62,7 @@ export function placeOf(
   const members = merged(saved?.members ?? (servers.length === 0 ? alone : []), listed);
   const voters = servers.filter(({ isObserver }) => !isObserver).map((server) => `${server.id}`);
   const founders = (saved?.founders ?? (voters.length === 0 ? [name] : voters)).toSorted();
-  const place = { name, dataDir, members, founders, terms: groups?.lines.join("\n") ?? "" };
+  const place = { name, dataDir, clusterToken, members, founders, terms: groups?.lines.join("\n") ?? "" };
   checkGroups(place);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? founders;
   if (grouped.toSorted().join() !== founders.join()) {

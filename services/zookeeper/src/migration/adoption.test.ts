@@ -40,7 +40,7 @@ async function prepare(t: TestContext, changes: object = {}) {
   const port = new HttpPort({ handler: router({ routes: () => routes }) });
   t.after(() => port.close());
   const config = configure(t, 1, 20, (await port.listen({ host: HOST, port: 0 })).port);
-  const place = { ...placeOf(config), clusterToken: "quorate" };
+  const place = placeOf(config, "quorate");
   const zxidAtStart = async (): Promise<number> => (await convert(config, place, assert.fail)).zxid;
   await zxidAtStart();
   return { holder, config, place, zxidAtStart };

@@ -11,12 +11,13 @@ import type { TLSSocket } from "node:tls";
 import { type PeerLogin, readPage } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 
+import type { ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import type { ConfiguredServer } from "../ensemble/configured-servers.ts";
 import { requestAt } from "../ensemble/election-port.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { chooseState, compareStates, type ConvertedState } from "./choice.ts";
-import { type Founder, loadTree, parseState, stateIn, unconvertedFiles, writeConverted } from "./conversion.ts";
+import { loadTree, parseState, stateIn, unconvertedFiles, writeConverted } from "./conversion.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readSnapshotFile } from "./snapshot-file.ts";
 import { exportTree } from "./transfer.ts";
@@ -54,7 +55,7 @@ interface Status {
 }
 
 /** Asks the other servers what they have begun with. Those that do not answer are left out. */
-export async function queryBeginnings(config: ZooConfig, place: Founder): Promise<readonly Beginning[]> {
+export async function queryBeginnings(config: ZooConfig, place: ServerPlacement): Promise<readonly Beginning[]> {
   const ask = async (server: ConfiguredServer): Promise<readonly Beginning[]> => {
     // The cast is unchecked, but any other answer throws below, and is treated as no answer.
     const status = (await readJson(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
@@ -88,7 +89,7 @@ export function offerRoute(config: ZooConfig, store: ZooKeeperStore): Route {
  */
 export async function fetchLaterTree(
   config: ZooConfig,
-  place: Founder,
+  place: ServerPlacement,
   signal: AbortSignal,
 ): Promise<FetchedTree | undefined> {
   const { charter, view = [] } = readPage(place.dataDir) ?? {};
@@ -120,7 +121,7 @@ export async function fetchLaterTree(
  * and changes nothing if the choice of that tree no longer holds.
  * @throws StorageError
  */
-export async function adoptTree(config: ZooConfig, place: Founder, fetched: FetchedTree): Promise<boolean> {
+export async function adoptTree(config: ZooConfig, place: ServerPlacement, fetched: FetchedTree): Promise<boolean> {
   // The node kept running during the transfer. If it has stored a charter since, it may have voted.
   if (readPage(place.dataDir)?.charter?.id !== fetched.charterId) return false;
   const converted = loadTree(fetched.tree, fetched.state);

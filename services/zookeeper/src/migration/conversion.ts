@@ -29,9 +29,6 @@ import { exportTree, loadCommands } from "./transfer.ts";
 /** The id of a first state that was converted from ZooKeeper's data. It has the zxid, the epoch and the hash. */
 const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
-/** What a conversion needs to know about a server that founds the new cluster. */
-export type Founder = Omit<ServerPlacement, "members"> & { readonly clusterToken: string };
-
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
 const REPLACED = "quorate.replaced";
 /** Name of the file in a founder's data directory that says which files it has converted. */
@@ -76,7 +73,7 @@ function parseList({ files }: Readonly<Record<string, unknown>>): readonly unkno
  */
 export async function convert(
   config: ZooConfig,
-  place: Founder,
+  place: ServerPlacement,
   warn: (text: string) => void,
 ): Promise<ConvertedState> {
   const sources = readSmallFile(path.join(place.dataDir, SOURCES), ({ files }) => ({ files }));
@@ -138,7 +135,7 @@ export function loadTree(tree: ImportedTree, { zxid, epoch }: Omit<ConvertedStat
  */
 export async function writeConverted(
   config: ZooConfig,
-  place: Founder,
+  place: ServerPlacement,
   { machine, state }: Converted,
   former: "keep" | "delete",
 ): Promise<void> {
@@ -166,7 +163,7 @@ export function stateIn(dataDir: string): ConvertedState | undefined {
 }
 
 /** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
-function fingerprintOf(config: ZooConfig, { founders, clusterToken, terms }: Founder): string {
+function fingerprintOf(config: ZooConfig, { founders, clusterToken, terms }: ServerPlacement): string {
   const files = originalPaths(config).map((file) => {
     const { size, mtimeMs } = fs.statSync(file);
     return `${path.basename(file)} ${size} ${mtimeMs}`;

@@ -5,10 +5,11 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 
 import { ZooConfigError } from "../compat/config-error.ts";
+import type { ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import { TREE_MEMORY_BYTES } from "../gateway/server-settings.ts";
 import type { ConvertedState } from "./choice.ts";
-import { type Founder, readConverted, writeConverted } from "./conversion.ts";
+import { readConverted, writeConverted } from "./conversion.ts";
 
 export interface Rehearsal {
   /** The snapshot and the logs from which the tree was built. */
@@ -33,7 +34,7 @@ export interface Rehearsal {
  */
 export async function rehearse(
   config: ZooConfig,
-  place: Founder,
+  place: ServerPlacement,
   quotaBytes: number,
   warn: (text: string) => void,
 ): Promise<Rehearsal> {

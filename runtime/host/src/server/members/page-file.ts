@@ -24,7 +24,12 @@ const RETRY_MS = 1000;
 /** Reads the page of a data directory, which may be in use. Returns undefined if no intact copy exists. */
 export function readPage(dataDir: string): Page | undefined {
   const latest = readLatest(dataDir);
-  return latest && decode(pageCodec, latest.record);
+  try {
+    return latest && decode(pageCodec, latest.record);
+  } catch {
+    // The checksum is right, so another release has written the page. Opening the directory says so.
+    return undefined;
+  }
 }
 
 interface PageFileOptions {

@@ -50,13 +50,8 @@ export function foundingEngines(
   isFounder: boolean,
   isRestored: boolean,
 ): readonly SharedSetting[] {
+  const flag = isRestored ? "--consensus for the restored" : "--consensus for";
   return groups
     .filter((group) => group.generation.number === 1 && ((isFounder && !isRestored) || group.members.length > 0))
-    .map(({ name, generation }) => {
-      return {
-        name: `--consensus for ${isRestored ? "the restored " : ""}${name}`,
-        value: generation.engine,
-        isFixed: true,
-      };
-    });
+    .map(({ name, generation }) => ({ name: `${flag} ${name}`, value: generation.engine, isFixed: true }));
 }
