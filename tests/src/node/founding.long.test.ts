@@ -13,6 +13,7 @@ import { copyDataDirectory } from "@quorate/testkit/cleanup";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Cluster, type ClusterOptions, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
+import { Program } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 import { until } from "@quorate/testkit/wait";
 
@@ -212,9 +213,9 @@ test("an added member whose --join names only a removed member waits after losin
     await change(cluster.http("n2"), "remove", "n1");
     await cluster.process("n1").ended();
     await wipe(cluster, "n4");
-    cluster.launchAdded("n4", cluster.peer("n1"), ["--rejoin"]);
-    const n4 = cluster.process("n4");
-    await n4.until("n4 says why it waits", () => n4.stdout.includes("put present members there"));
+    const flags = ["--name", "n4", "--data-dir", cluster.dataDir("n4"), "--rejoin", "--join", cluster.peer("n1")];
+    const n4 = new Program(process.execPath, [cluster.program, "serve", ...flags]);
+    await n4.prints(/put present members there/);
     await n4.killed();
     cluster.launchAdded("n4", `${cluster.peer("n1")},${cluster.peer("n2")}`, ["--rejoin"]);
     await has(cluster, "n4", "kept");
