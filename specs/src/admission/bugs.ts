@@ -484,7 +484,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     "the heir acts only when all voters have voted for its roll (admission-A11)",
     ["I10", "I6"],
     ResumesOnOwnWord,
-    { twins: 1 },
+    { nodes: 2, twins: 1 },
   ),
   planted(
     "resumes-unasked",
