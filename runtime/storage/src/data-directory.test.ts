@@ -32,7 +32,7 @@ test("a new directory is created with its parents, is private to its owner, and 
   const first = await DataDirectory.open({ path, ...OWNER });
   const { identity } = first;
   assert.equal(identity.seed, "c1");
-  assert.equal(identity.formatVersion, 5);
+  assert.equal(identity.formatVersion, 6);
   await first.close();
   const second = await DataDirectory.open({ path, ...OWNER });
   assert.deepEqual(second.identity, identity);

@@ -111,6 +111,7 @@ export class Disasters {
   private putBack(snapshots: ReadonlyMap<Site, Volume>, absent: Site, forMs: number): void {
     const { truth, operator } = this;
     const volumes = [...snapshots.values()];
+    if (volumes.some(({ page }) => page === undefined)) return;
     const isChain = volumes.every((volume, i) =>
       volumes.slice(0, i).every((each) => truth.isRefutedBy(each, { volume })),
     );

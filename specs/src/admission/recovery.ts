@@ -42,7 +42,7 @@ export class Recovery {
     const [charter] = truth.charters;
     operator.isDone = true;
     if (truth.first === "" || truth.isBeyondRepair) return;
-    if (truth.learners.size > 0 && truth.isSettled && truth.committed.size === 1) {
+    if (truth.learners.size > 0 && truth.isSettled && truth.committed.size === 1 && truth.proposed.length === 0) {
       // Learners that are down must not keep a new group from beginning (admission-A7).
       this.minority = [...truth.members].filter(([name]) => truth.learners.has(name)).map(([, site]) => site);
       operator.addGroup(() => 0);

@@ -87,7 +87,14 @@ export class Truth {
         (this.members.get(nameOf(id))?.volume.committed.get(group) ?? 0) >= latest.index;
       return !isQuorum(latest.configuration, knows);
     });
-    return this.inForce.map(({ configuration }) => configuration);
+    return [...this.inForce.map(({ configuration }) => configuration), ...this.proposed];
+  }
+
+  /** The first configurations that members have proposed for groups which have committed nothing yet (admission-A7). */
+  get proposed(): readonly Configuration[] {
+    const pages = [...this.members.values()].flatMap(({ volume }) => volume.page ?? []);
+    const rosters = pages.flatMap((page) => (page.charter?.id === this.first ? page.rosters : []));
+    return rosters.filter(({ group }) => !this.committed.has(group)).map(({ initial }) => initial);
   }
 
   /** Whether every group has committed the members that the operator wants. */
