@@ -127,6 +127,11 @@ function listOf(...machines: readonly Machine[]): string {
   return `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()}`;
 }
 
+/** Only the leader accepts this request, and on a busy machine any member may have become that. */
+async function moveLeader(machines: readonly Machine[], id: string): Promise<void> {
+  await until(`${id} leads`, () => Promise.any(machines.map(({ etcdctl }) => etcdctl.do(["move-leader", id]))));
+}
+
 async function found(t: TestContext): Promise<readonly [Machine, Machine]> {
   const authority = new Authority("etcd-ca");
   const [a, b] = [new Machine(t, "a", authority), new Machine(t, "b", authority)];
@@ -212,8 +217,7 @@ test("the only founder of a grown cluster loses its disk, starts with its first 
     added.start(listOf(...members), "--initial-cluster-state=existing");
     await added.hasData();
   }
-  const id = await c.id();
-  await until("c leads", () => a.etcdctl.do(["move-leader", id]).catch(() => b.etcdctl.do(["move-leader", id])));
+  await moveLeader([a, b, c], await c.id());
   await c.hasData();
   // A sole founder that hears from its members in time simply joins them. So keep them down until it has founded a cluster.
   for (const machine of [a, b, c]) await machine.kill();
@@ -222,6 +226,7 @@ test("the only founder of a grown cluster loses its disk, starts with its first 
   assert.equal(await until("a reads", () => a.etcdctl.do(["get", "key"])), "");
   // It gives that cluster up when it meets the older one, and starts again by itself.
   for (const machine of [b, c]) machine.start(listOf(a, b, c), "--initial-cluster-state=existing");
+  await until("a gives its data up", () => a.process!.stderr.includes("The next start sets it aside"));
   await a.hasData();
   assert.deepEqual(await a.names(), ["a", "b", "c"]);
 });
@@ -274,7 +279,8 @@ test("all members serve again after their directories were put back from snapsho
   assert.match(c.process!.stderr, /resumes from the disk of c.*fencing tokens may repeat/);
   assert.equal(await a.etcdctl.do(["get", "last"]), "last\nb\n");
   assert.deepEqual(await Promise.all(all.map((machine) => machine.id())), ids);
-  for (const next of [0, 1]) await until("it votes", () => all.at(next - 1)!.etcdctl.do(["move-leader", ids[next]!]));
+  // Only a voter can lead.
+  for (const id of ids.slice(0, 2)) await moveLeader(all, id);
   await c.kill();
   await until("a and b write", () => b.etcdctl.do(["put", "later", "value"]));
 });
