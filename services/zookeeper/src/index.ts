@@ -1,27 +1,27 @@
-export { adoptTree, type FetchedTree, fetchLaterTree } from "./migration/adoption.ts";
+export { adoptTree, type FetchedTree, fetchLaterTree, queryBeginnings } from "./migration/adoption.ts";
 export { type Rehearsal, rehearse } from "./migration/rehearsal.ts";
 export { hexOf, readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";
 export {
-  asidePrefix,
   convert,
   convertBack,
   markConverted,
   mendConverted,
-  parseToken,
-  setAside,
+  parseState,
+  stateIn,
   unconvertedFiles,
 } from "./migration/conversion.ts";
 export { jvmOptions } from "./compat/jvm-options.ts";
 export {
-  foundingPlace,
+  checkGroups,
+  FIXED_GROUPS,
   INITIALIZE,
-  otherEnsemble,
+  mayBeginEmpty,
+  nodeDirectory,
+  placeOf,
   type ServerPlacement,
-  queryPlace,
-  type Retained,
-  savedPlace,
 } from "./compat/place.ts";
+export { memberName, nameAfter } from "./ensemble/member-names.ts";
 export { translate } from "./compat/translate.ts";
 export type { FromZooConfig } from "./prepare.ts";
 export { ZooConfigError } from "./compat/config-error.ts";

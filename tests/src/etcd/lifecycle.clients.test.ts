@@ -11,6 +11,7 @@ import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Authority } from "@quorate/testkit/authority";
+import { copyDataDirectory } from "@quorate/testkit/cleanup";
 import { COMMAND } from "@quorate/testkit/node-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { Program } from "@quorate/testkit/programs";
@@ -93,6 +94,14 @@ class Machine {
     await this.process?.ended();
   }
 
+  takeSnapshot(): void {
+    copyDataDirectory(this.file("data"), this.file("snapshot"));
+  }
+
+  restoreSnapshot(): void {
+    copyDataDirectory(this.file("snapshot"), this.file("data"));
+  }
+
   wipe(): void {
     fs.rmSync(this.file("data/member"), { recursive: true });
   }
@@ -116,6 +125,11 @@ class Machine {
 
 function listOf(...machines: readonly Machine[]): string {
   return `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()}`;
+}
+
+/** Only the leader accepts this request, and on a busy machine any member may have become that. */
+async function moveLeader(machines: readonly Machine[], id: string): Promise<void> {
+  await until(`${id} leads`, () => Promise.any(machines.map(({ etcdctl }) => etcdctl.do(["move-leader", id]))));
 }
 
 async function found(t: TestContext): Promise<readonly [Machine, Machine]> {
@@ -203,18 +217,16 @@ test("the only founder of a grown cluster loses its disk, starts with its first 
     added.start(listOf(...members), "--initial-cluster-state=existing");
     await added.hasData();
   }
-  const id = await c.id();
-  await until("c leads", () => a.etcdctl.do(["move-leader", id]).catch(() => b.etcdctl.do(["move-leader", id])));
+  await moveLeader([a, b, c], await c.id());
   await c.hasData();
   // A sole founder that hears from its members in time simply joins them. So keep them down until it has founded a cluster.
   for (const machine of [a, b, c]) await machine.kill();
   a.wipe();
   a.start(listOf(a));
   assert.equal(await until("a reads", () => a.etcdctl.do(["get", "key"])), "");
-  // It gives that cluster up when it meets the older one, and asks for a restart.
+  // It gives that cluster up when it meets the older one, and starts again by itself.
   for (const machine of [b, c]) machine.start(listOf(a, b, c), "--initial-cluster-state=existing");
-  assert.equal(await a.process!.ended(), 75, a.process!.stderr);
-  a.start(listOf(a));
+  await until("a gives its data up", () => a.process!.stderr.includes("The next start sets it aside"));
   await a.hasData();
   assert.deepEqual(await a.names(), ["a", "b", "c"]);
 });
@@ -247,6 +259,30 @@ test("a member that has lost its disk rejoins with either --initial-cluster-stat
     await c.hasData();
     assert.equal(await c.id(), id);
   }
+});
+
+test("all members serve again after their directories were put back from snapshots of different times", async (t) => {
+  const all = await foundThree(t);
+  const [a, b, c] = all;
+  const ids = await Promise.all(all.map((machine) => machine.id()));
+  for (const machine of all) {
+    await machine.kill();
+    machine.takeSnapshot();
+    machine.start(listOf(...all));
+    await until("a write succeeds", () => machine.etcdctl.do(["put", "last", machine.name]));
+    for (const each of all) await each.hasData();
+  }
+  for (const machine of all) await machine.kill();
+  for (const machine of all) machine.restoreSnapshot();
+  for (const machine of all) machine.start(listOf(...all));
+  for (const machine of all) await machine.hasData();
+  assert.match(c.process!.stderr, /resumes from the disk of c.*fencing tokens may repeat/);
+  assert.equal(await a.etcdctl.do(["get", "last"]), "last\nb\n");
+  assert.deepEqual(await Promise.all(all.map((machine) => machine.id())), ids);
+  // Only a voter can lead.
+  for (const id of ids.slice(0, 2)) await moveLeader(all, id);
+  await c.kill();
+  await until("a and b write", () => b.etcdctl.do(["put", "later", "value"]));
 });
 
 const FORCE = "--force-new-cluster";

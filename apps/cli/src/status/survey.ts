@@ -3,12 +3,15 @@
  * may be outdated.
  */
 
-import type { ClientTls } from "@quorate/calls";
 import {
+  type Asked,
   fetchMembers,
   fetchStatus,
+  fetchStatuses,
   type GroupReport,
   type NodeReport,
+  PATIENT_MS,
+  type RequestOptions,
   type StatusResult,
 } from "@quorate/server/client";
 
@@ -37,7 +40,10 @@ export interface GroupSurvey {
   readonly leader: string | undefined;
   readonly term: number;
   readonly voters: readonly string[];
-  /** The voters that count towards a quorum now: they answer, serve this group, and are the current leader or follow it. */
+  /**
+   * The voters that count towards a quorum now: they serve this group, and are the current leader or follow it.
+   * For one that gives no status, the leader's word counts.
+   */
   readonly able: readonly string[];
   /** Whether the group can commit. */
   readonly quorum: boolean;
@@ -52,7 +58,11 @@ const TIMEOUT_MS = 1500;
  * @throws CliError if no node answers.
  */
 export async function survey({ endpoints, given, tls }: Endpoints): Promise<Survey> {
-  const seeds = await fetchAll(endpoints, tls);
+  const options = { timeoutMs: TIMEOUT_MS, tls };
+  let seeds = await fetchAll(endpoints, options);
+  // Without any answer, nobody can say who is running.
+  if (seeds.every(({ result }) => result.type === "noAnswer"))
+    seeds = await fetchAll(endpoints, { tls, timeoutMs: PATIENT_MS });
   const reports = seeds.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   if (reports.length === 0) throw unreachable(seeds);
   // Sort the reports by their number of committed entries. The most up-to-date node then comes last, so the addresses
@@ -64,10 +74,9 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
       .map((member) => [member.name, member.http]),
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
-  const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
+  const listed = Array.from(members, ([name, http]) => ({ name, http }));
   const relay = seeds.find(mustRelay)?.endpoint;
-  const more =
-    relay === undefined ? await fetchAll(left, tls) : await fetchMembers(relay, { timeoutMs: TIMEOUT_MS, tls });
+  const more = await (relay === undefined ? fetchStatuses(listed, reports, options) : fetchMembers(relay, options));
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
@@ -113,15 +122,8 @@ function isMember(name: string, nodes: readonly SurveyedNode[]): boolean {
   return name === "?" || leaders.length === 0 || listed.some((member) => member.name === name);
 }
 
-interface Asked {
-  readonly endpoint: string;
-  readonly result: StatusResult;
-}
-
-async function fetchAll(endpoints: readonly string[], tls: ClientTls | undefined): Promise<readonly Asked[]> {
-  const results = endpoints.map((endpoint) => fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }));
-  const all = await Promise.all(results);
-  return endpoints.map((endpoint, at) => ({ endpoint, result: all[at]! }));
+function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly Asked[]> {
+  return Promise.all(endpoints.map(async (endpoint) => ({ endpoint, result: await fetchStatus(endpoint, options) })));
 }
 
 function unreachable(seeds: readonly Asked[]): CliError {
@@ -134,6 +136,11 @@ function unreachable(seeds: readonly Asked[]): CliError {
 
 function reasonOf(result: StatusResult | undefined): string {
   return result?.type === "noAnswer" ? result.reason : "another node answers there";
+}
+
+/** Whether a leader says that a member follows it. Such a member runs, even if it has given no status. */
+export function isFollowing({ nodes }: Pick<Survey, "nodes">, name: string): boolean {
+  return nodes.some(({ report }) => report?.groups.some(({ followers }) => followers?.includes(name)));
 }
 
 /** Says which nodes belong to which cluster, if they do not all belong to one. */
@@ -171,6 +178,8 @@ function groupSurvey(name: string, views: readonly { report: NodeReport; group: 
       return leader !== undefined && group.reason === "" && follows && voters.includes(report.name);
     })
     .map(({ report }) => report.name);
+  const isSilent = (member: string): boolean => !views.some(({ report }) => report.name === member);
+  able.push(...(newest?.group.followers ?? []).filter((member) => voters.includes(member) && isSilent(member)));
   const needed = Math.floor(voters.length / 2) + 1;
   const quorum = leader !== undefined && able.length >= needed;
   return { name, leader, term, voters, able, quorum, spare: Math.max(0, able.length - needed) };

@@ -16,14 +16,15 @@ test("a directory has its new content after an interruption at any step", (t) =>
       fs.writeFileSync(path.join(directory, name), text);
     }
   };
-  const founders = [{ name: "n1", host: "127.0.0.1", port: 1 }];
-  const cluster = { founders, members: founders, services: ["etcd"], consensus: new Map() };
+  const members = [{ name: "n1", host: "127.0.0.1", port: 1 }];
+  const cluster = { founders: ["n1"], members, services: ["etcd"], consensus: new Map() };
   for (let steps = 0; ; steps++) {
     const dataDir = path.join(root, `${steps}`);
     write(dataDir, "old");
     const fresh = freshDirectory(dataDir);
     write(fresh, "new");
-    saveCluster(fresh, { ...cluster, clusterToken: "recovered-0123456789ab" });
+    fs.writeFileSync(path.join(fresh, "origin.json"), JSON.stringify({ state: "0123456789ab", replaces: [] }));
+    saveCluster(fresh, { ...cluster, clusterToken: "t" });
     assert.ok(!isSwapping(dataDir), "the old content is complete");
     let done = 0;
     const rename = (from: string, to: string): void => {

@@ -1,6 +1,7 @@
 /**
  * Joins an existing cluster. The node asks the members over HTTP for the cluster's settings and member list, and waits
- * until an operator has added it. Until then, it serves nothing and does not write to its disk.
+ * until an operator has added it. Until then, it serves nothing and does not write to its disk. That only supplies settings
+ * and addresses: the admission process then decides whether the node at those addresses is its cluster.
  *
  * An operator may have added a member by address only (an "unstarted member"). The node with that address then claims
  * the slot. This is the only way to join under the name of a removed member.
@@ -10,6 +11,7 @@
 
 import os from "node:os";
 
+import { pause } from "@quorate/calls";
 import { givenName, isUnstartedMember, unusedName } from "@quorate/host";
 import { formatAddress, parseAddress, resolver } from "@quorate/net";
 import type { Member } from "@quorate/service";
@@ -21,25 +23,17 @@ import { HTTP } from "../ports.ts";
 import { keptOf, type KeptSettings } from "../settings/kept-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { addressOf, isAnyAddress } from "./members.ts";
-import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import type { SavedCluster } from "./saved-cluster.ts";
 
-export interface JoinOptions extends WaitOptions {
+export interface JoinOptions {
+  /** Tells the user what the node is waiting for. Called whenever the description changes. */
+  readonly onWait: (waitingFor: string) => void;
+  readonly signal: AbortSignal;
   /** This node, with its peer address. */
   readonly self: Member;
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
-  /**
-   * Returns the peer addresses of further nodes, which have dialled this one. They may be strangers, so their answer counts
-   * only if one of the `contacts` has founded their cluster.
-   */
-  readonly heard?: (() => readonly string[]) | undefined;
   readonly request: RequestOptions;
-  /**
-   * Whether the node may join under the name of one of the cluster's initial members, as it must if that member has
-   * lost its disk.
-   */
-  readonly mayRejoin?: boolean;
   /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
   readonly joinAs?: string | undefined;
   /** Whether the members answer HTTP requests on their peer ports, as those inside an application do. */
@@ -52,17 +46,25 @@ export interface JoinedCluster extends SavedCluster {
 
 /** Timeout for a request that changes the members. */
 const CHANGE_MS = 10_000;
+export const RETRY_MS = 500;
 
 /**
  * Resolves to the cluster's description once the node is a member, or to undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept this node under its name.
  */
 export async function join(options: JoinOptions): Promise<JoinedCluster | undefined> {
-  const report = await persist(() => attempt(options), options);
-  return report && clusterOf(report, options.self);
+  const { self, onWait, signal } = options;
+  for (let waitingFor = ""; !signal.aborted; await pause(RETRY_MS, { signal })) {
+    const step = await attempt(options);
+    if (typeof step !== "string") return clusterOf(step, self);
+    if (step !== waitingFor) onWait(step);
+    waitingFor = step;
+  }
+  return undefined;
 }
 
-type Step = Attempt<NodeReport>;
+/** The report of a cluster that lists this node, or else a description of what the node is waiting for. */
+type Step = NodeReport | string;
 
 async function attempt(options: JoinOptions): Promise<Step> {
   const { contacts, request } = options;
@@ -73,37 +75,23 @@ async function attempt(options: JoinOptions): Promise<Step> {
     if (asked.type === "report" && isInformed(asked.report)) return proceed(asked.report, http, options);
     failure = `${http}: ${asked.type === "report" ? asked.report.reason : asked.reason}`;
   }
-  for (const contact of options.heard?.() ?? []) {
-    const http = httpOf(contact, options.sharesPeerPort);
-    const asked = await fetchStatus(http, request);
-    if (asked.type !== "report" || !isInformed(asked.report)) continue;
-    if (asked.report.founders.some(({ peer }) => contacts.includes(peer))) return proceed(asked.report, http, options);
-    failure += `; if this node belongs to the cluster of ${contact}, which dials it, put that address into --join`;
-    break;
-  }
-  return waiting(`a valid response from a member (${failure})`);
+  return `a valid response from a member (${failure}). If those in --join are gone for good, put present members there`;
 }
 
 /**
  * Whether a node can describe its cluster. One that is still starting may not list all consensus groups yet, and one without
  * voters belongs to no cluster itself.
  */
-function isInformed({ reason, groups }: NodeReport): boolean {
+export function isInformed({ reason, groups }: NodeReport): boolean {
   return reason !== STARTING && (groups.length === 0 || groups.some(({ voters }) => voters.length > 0));
 }
 
 /** Decides how to continue, given the report of a member at `http`. */
 async function proceed(report: NodeReport, http: string, options: JoinOptions): Promise<Step> {
-  const { self, request, mayRejoin = false, joinAs } = options;
+  const { self, request, joinAs } = options;
   const { name, port } = self;
   const refuse = (reason: string) => new ServerError({ code: "node", node: name, reason });
-  const founders = report.founders.map((founder) => founder.name);
   const own = report.members.find((member) => givenName(member.name) === name);
-  if (own !== undefined && founders.includes(own.name) && !mayRejoin) {
-    throw refuse(
-      `founded the cluster of ${report.name}: start it with --rejoin if it has lost its disk; a new node needs another name, or etcdctl member remove and member add first`,
-    );
-  }
   if (own !== undefined) {
     if (parseAddress(own.peer)?.port !== port) {
       throw refuse(
@@ -112,10 +100,10 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     }
     // A member is added to one group after another, so an earlier request may have stopped halfway.
     const isHalfAdded = joinAs !== undefined && isMissingFromGroup(own.name, report);
-    return isHalfAdded ? addSelf(http, options) : { type: "done", value: report };
+    return isHalfAdded ? addSelf(http, options) : report;
   }
   const unstarted = await unstartedMemberFor(self, report.members);
-  const inLog = unusedName(name, [...founders, ...report.removed]);
+  const inLog = unusedName(name, report.removed);
   if (unstarted === undefined && inLog !== name) {
     throw refuse(
       "was removed from the cluster, and names cannot be reused: choose another, or run etcdctl member add first",
@@ -126,7 +114,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
     const endpoint = options.sharesPeerPort === true ? "<the http port of a member>" : http;
     const command = `quorate members add ${name} --address ${address} --endpoints ${endpoint}`;
-    return waiting(`being added: ${command}`);
+    return `being added: ${command}`;
   }
   const claimed = await callOperation(
     http,
@@ -135,9 +123,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     { ...request, timeoutMs: CHANGE_MS },
   );
   // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
-  return waiting(
-    claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`,
-  );
+  return claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`;
 }
 
 function isMissingFromGroup(name: string, { groups }: NodeReport): boolean {
@@ -154,7 +140,7 @@ async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Pr
   const body = { name: self.name, address: joinAs };
   const added = await callOperation(http, "/members/add", body, { ...request, timeoutMs: CHANGE_MS });
   const failure = added.type === "done" ? "" : ` (${http}: ${added.reason})`;
-  return waiting(`the cluster to add it${failure}`);
+  return `the cluster to add it${failure}`;
 }
 
 /**
@@ -183,7 +169,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
  * Extracts the cluster's description from a member's status report.
  * @throws ServerError if this release does not support the cluster's protocols.
  */
-function clusterOf(report: NodeReport, self: Member): JoinedCluster {
+export function clusterOf(report: NodeReport, self: Pick<Member, "name">): JoinedCluster {
   const engines = report.groups
     .filter(({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name))
     .map(({ name, engine }) => `${name}=${engine}`)
@@ -201,7 +187,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   });
   return {
     clusterToken: report.clusterToken,
-    founders: report.founders.map((founder) => memberOf(founder, report)),
+    founders: report.founders,
     members: report.members.filter(({ name }) => !isUnstartedMember(name)).map((member) => memberOf(member, report)),
     services: services.map(({ name }) => name),
     consensus,
@@ -209,7 +195,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   };
 }
 
-function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: NodeReport): Member {
+function memberOf({ name, peer }: MemberReport, report: NodeReport): Member {
   const address = parseAddress(peer);
   if (address !== undefined) return { name, ...address };
   const reason = `${report.name} reports the address ${peer} for ${name}, which is not HOST:PORT`;
@@ -220,7 +206,7 @@ function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: N
  * Returns the HTTP address of a contact. A URL is used as it is; for `HOST:PEERPORT`, the HTTP port is derived from the
  * peer port, unless that port answers HTTP requests itself.
  */
-export function httpOf(contact: string, sharesPeerPort: boolean = false): string {
+function httpOf(contact: string, sharesPeerPort: boolean = false): string {
   const address = parseAddress(contact);
   if (address === undefined) return contact.replace(/^https?:\/\//, "");
   return sharesPeerPort ? contact : addressOf({ name: "", ...address }, HTTP);

@@ -24,8 +24,10 @@ import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./t
 export interface CompleteSettings extends NodeSettings, Certificates {
   /** The members that are known at the start, this node included. */
   readonly cluster: readonly Member[];
-  /** The members that founded the cluster, or that would found it. */
-  readonly founders: readonly Member[];
+  /** The names of the members that founded the cluster, or that would found it. */
+  readonly founders: readonly string[];
+  /** What the founders must have in common besides their names. See `NodeOptions`. */
+  readonly terms?: string | undefined;
   /** When empty founders found the cluster. See `NodeOptions`. */
   readonly founding: NonNullable<NodeOptions["founding"]>;
   /** Whether a start with the same settings and an empty directory would found a cluster of one. */
@@ -69,13 +71,6 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly checksRemovals?: boolean;
   /** A directory outside the data directory for the write-ahead log. See `NodeOptions`. */
   readonly logDir?: string | undefined;
-  /** The start of the paths to which the command moves outdated data directories. The node deletes the oldest of them. */
-  readonly oldDataPrefix?: string | undefined;
-  /**
-   * The names of removed members, for the node's status report. A joining node needs them because its own log does not
-   * list them yet.
-   */
-  readonly removed?: readonly string[] | undefined;
 }
 
 type ResolvedNode = Resolved<NodeSettings>;
@@ -111,8 +106,8 @@ export function nodeSettings(
   if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
   // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members would
   // wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present members.
-  const founderNames = saved === undefined && given("cluster") ? readPage(dataDir)?.charter?.founders : undefined;
-  const isFounder = saved === undefined && (values.join.length === 0 || founderNames !== undefined);
+  const charter = saved === undefined && given("cluster") ? readPage(dataDir)?.charter : undefined;
+  const isFounder = saved === undefined && (values.join.length === 0 || charter !== undefined);
   const portOf = readPorts(resolved, sources);
   const { peerListener } = ofOriginal;
   const alone = { name: values.name, host: peerListener?.host ?? ofOriginal.host ?? values.host, port: portOf(PEER) };
@@ -136,7 +131,7 @@ export function nodeSettings(
   const settings: CompleteSettings = {
     ...values,
     cluster,
-    founders: founderNames?.map((each) => cluster.find((one) => one.name === each) ?? unplaced(each)) ?? cluster,
+    founders: charter?.founders ?? cluster.map((member) => member.name),
     // etcd's and ZooKeeper's own settings say that a majority founds the cluster, and that a cluster may grow from one.
     founding: ofOriginal.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
     foundsAlone: ofOriginal.listeners === undefined && !hasOthers,
@@ -161,16 +156,10 @@ export function nodeSettings(
   if (complete.listeners === undefined && independence === undefined) {
     // In a restored cluster, the log may have no addresses for the initial members. Their addresses then come from the
     // settings and need the same check as in a new cluster.
-    const founders = continues(saved, name) ? complete.cluster : [];
-    checkAddresses(isFounder ? cluster : founders, alone);
+    if (isFounder || saved?.founders.includes(complete.name) === true) checkAddresses(complete.cluster, alone);
     if (!given("host") && peerListener === undefined) checkReach(complete);
   }
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
-}
-
-/** Stands for a founder whose address the settings no longer have. */
-function unplaced(name: string): Member {
-  return { name, host: "127.0.0.1", port: 0 };
 }
 
 /** Refuses a `--join-as` that would have no effect, or that would add a member at a port where nothing listens. */
@@ -210,13 +199,10 @@ function checkReach({ name, cluster, host }: CompleteSettings): void {
 export function joined(settings: CompleteSettings, saved: SavedCluster): CompleteSettings {
   const { given, host, portOf } = settings;
   const name = nameIn(saved, settings.name);
-  const { clusterToken, consensus } = saved;
-  const isFounder = continues(saved, name);
-  // Check that `--cluster-token` matches the saved token. Skip this on an initial member of a restored cluster, whose
-  // settings may still have the old cluster's token. `--consensus` needs no such check, because the flag is ignored
-  // once a group's data records its protocol.
-  if (given.clusterToken !== undefined && given.clusterToken !== clusterToken && !isFounder) {
-    const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
+  const { clusterToken, founders, consensus } = saved;
+  // `--consensus` needs no such check, because the flag is ignored once a group's data records its protocol.
+  if (given.clusterToken !== undefined && given.clusterToken !== clusterToken) {
+    const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: correct it`;
     throw new ServerError({ code: "settings", reason });
   }
   const alone = { name, host: settings.peerListener?.host ?? host, port: portOf(PEER) };
@@ -226,7 +212,6 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     const unset = member.name === name && member.port === 0 ? alone : member;
     return { ...(told.find((each) => each.name === givenName(member.name)) ?? unset), name: member.name };
   };
-  const founders = isFounder ? saved.founders.map(present) : saved.founders;
   const added = told.filter((each) => !saved.members.some((member) => givenName(member.name) === each.name));
   const members = [...saved.members.map(present), ...added];
   const others = members.filter((member) => member.name !== name);
@@ -242,11 +227,6 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     services: given.services ?? saved.services,
     membership: "joined",
   };
-}
-
-/** Whether the node is a founder of a cluster that was restored or recovered from another cluster's data. */
-function continues(saved: SavedCluster | undefined, name: string): boolean {
-  return saved?.founders.some((founder) => founder.name === nameIn(saved, name)) === true;
 }
 
 /**

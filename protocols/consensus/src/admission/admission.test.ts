@@ -9,6 +9,7 @@ import { Simulation } from "@quorate/lab";
 import { initialConfiguration } from "../membership/changes.ts";
 import { Admission } from "./admission.ts";
 import { charterAt, configOf, contactsOf, FOUNDERS, pageOf, reportOf, rostersOf, TestNode } from "./harness.fixture.ts";
+import { NO_ORIGIN } from "./founding.ts";
 import { firstRoster } from "./rosters.ts";
 import type { AdmissionConfig, AdmissionVocabulary, Report, Roster, Standing } from "./vocabulary.ts";
 
@@ -22,6 +23,10 @@ const N5 = "n5#000001eeeeee";
 const ACCUSING: Partial<Report> = {
   sightings: [{ diskId: "n1", state: { directory: "disk-n1", starts: 9, start: "elsewhere", position: 0 } }],
 };
+
+function idIn({ charter }: Standing): string {
+  return charter?.id ?? "";
+}
 
 test("a damaged disk that has not been entered draws no further id, and is set aside", () => {
   const node = new TestNode(pageOf(N1_LATER, { isEntered: false }), { isDamaged: true });
@@ -86,9 +91,9 @@ test("a member without a leader believes neither a removed member, nor those tha
 test("a disk that has joined a second cluster, but holds nothing of it, goes over to the first", () => {
   const node = new TestNode(undefined);
   node.hear(reportOf("n2", { charter: charterAt(2) }));
-  assert.equal(node.standing.clusterId, "cluster-2");
+  assert.equal(idIn(node.standing), "cluster-2");
   node.hear(reportOf("n3"));
-  assert.deepEqual([node.standing.clusterId, node.standing.verdict], ["cluster-1", undefined]);
+  assert.deepEqual([idIn(node.standing), node.standing.verdict], ["cluster-1", undefined]);
   assert.deepEqual([node.peer("n2")!.run, node.standing.met], ["", ["n3"]]);
 });
 
@@ -183,15 +188,15 @@ test("no older cluster stops this one through a removed member, or a mere answer
 test("a sole founder under etcd's rule waits a moment, and for a node that has knocked, and then joins its cluster", () => {
   const settings = { founding: "majority", founders: ["n1"], contacts: contactsOf(["n1"]) } as const;
   const alone = new TestNode(undefined, settings);
-  assert.equal(alone.standing.clusterId, "");
+  assert.equal(idIn(alone.standing), "");
   alone.fire("grace");
-  assert.notEqual(alone.standing.clusterId, "");
+  assert.notEqual(idIn(alone.standing), "");
 
   const wiped = new TestNode(undefined, settings);
   wiped.receive("n2", reportOf("n2"));
   wiped.fire("grace");
   wiped.hear(reportOf("n2"));
-  assert.equal(wiped.standing.clusterId, "cluster-1");
+  assert.equal(idIn(wiped.standing), "cluster-1");
 });
 
 test("members that may use tunnels, and reach each other, need no address in common", () => {
@@ -203,7 +208,7 @@ test("members that may use tunnels, and reach each other, need no address in com
   ] as const) {
     const node = new TestNode(undefined, { mayTunnel });
     node.hear(reportOf("n2", { contacts, answers }));
-    assert.equal(node.standing.clusterId, clusterId);
+    assert.equal(idIn(node.standing), clusterId);
   }
 });
 
@@ -226,8 +231,8 @@ test("a member accepts a run no longer when it goes over to another cluster", ()
   assert.equal(node.peer("n2")!.run, "");
 });
 
-test("a member that has begun a group just as it was removed learns that the others have begun it without it", () => {
-  const node = new TestNode(pageOf("n1", { rosters: [...rostersOf(FOUNDERS, 0), firstRoster(2, FOUNDING)] }));
+test("a member that has proposed a group just as it was removed learns that the others have begun it without it", () => {
+  const node = new TestNode(pageOf("n1", { rosters: [...rostersOf(FOUNDERS, 0), firstRoster(2, FOUNDING, false)] }));
   node.setLeader("none", [1, 2]);
   const [removal] = rostersOf(["n2", "n3"], 5, ["n1"]);
   node.hear(reportOf("n2", { rosters: [removal!, firstRoster(2, removal!.configuration)] }));
@@ -235,21 +240,25 @@ test("a member that has begun a group just as it was removed learns that the oth
   assert.deepEqual(node.standing.verdict, { type: "removed" });
 });
 
-test("a new group waits for the learners too, who may have heard of it from a former voter", () => {
-  const rosters = [{ ...firstRoster(1, FOUNDING), configuration: { ...FOUNDING, learners: [N4] }, index: 5 }];
+test("a new group begins when every voter has the same proposal, and a learner is neither awaited nor believed", () => {
+  const configuration = { ...FOUNDING, learners: [N4, N5] };
+  const rosters = [{ ...firstRoster(1, FOUNDING), configuration, index: 5 }];
   const node = new TestNode(pageOf("n1", { rosters }));
   node.setLeader("other", [1, 2]);
-  for (const id of ["n2", "n3", N4]) {
-    assert.deepEqual(node.standing.wait, { type: "groups", groups: [2] });
-    node.hear(reportOf(id, { rosters }));
+  node.hear(reportOf(N4, { rosters: [...rosters, firstRoster(2, FOUNDING, false)] }));
+  for (const round of [rosters, [...rosters, firstRoster(2, configuration, false)]]) {
+    for (const id of ["n2", "n3"]) {
+      assert.deepEqual(node.standing.wait, { type: "groups", groups: [2] });
+      node.hear(reportOf(id, { rosters: round }));
+    }
   }
-  assert.equal(node.standing.wait, undefined);
+  assert.deepEqual(node.standing.groups[1], { group: 2, initial: configuration, isResumed: false });
 });
 
 test("a disk that belongs to no cluster accepts nobody", () => {
   const node = new TestNode(undefined);
   node.hear(reportOf("n2", { rosters: rostersOf(["n2", "n3"], 5) }));
-  assert.deepEqual([node.standing.clusterId, node.peer("n2")!.run, node.page.sightings], ["", "", []]);
+  assert.deepEqual([idIn(node.standing), node.peer("n2")!.run, node.page.sightings], ["", "", []]);
 });
 
 test("a copy that runs elsewhere cannot change the address of a member that answers", () => {
@@ -278,13 +287,82 @@ test("a member stops for a recovered cluster only if that answers at a member's 
   assert.deepEqual(node.standing.verdict, { type: "recovered", peer: "n2" });
 });
 
-test("only an empty disk is invited by a cluster with another seed that lists it, and no restored one", () => {
-  const nodes = [new TestNode(undefined), new TestNode(pageOf("n1")), new TestNode(undefined, { storedGroups: [1] })];
-  for (const node of nodes) node.receive("n2", reportOf("n2", { seed: "another" }));
-  assert.deepEqual(
-    nodes.map(({ standing }) => standing.invitation),
-    [contactsOf(FOUNDERS), [], []],
-  );
+const RESTORED = { ...NO_ORIGIN, state: "backup" };
+
+/** Returns the report of an empty founder that agrees with a node's view. */
+function agreeing({ page }: TestNode, name: NodeId, changes: Partial<Report> = {}): Report {
+  const own = { name, round: 1, directory: `disk-${name}`, sinceMs: 0 };
+  const view = [...page.view.filter((founder) => founder.name !== name), own];
+  return reportOf(name, { charter: undefined, hasServed: false, diskId: "", rosters: [], view, ...changes });
+}
+
+test("an empty majority founds nothing beside a founder with a first state, but a restored one does beside an empty founder", () => {
+  for (const [ours, theirs, founds] of [
+    [NO_ORIGIN, RESTORED, false],
+    [RESTORED, NO_ORIGIN, true],
+  ] as const) {
+    const node = new TestNode(undefined, { founding: "majority", origin: ours });
+    node.hear(agreeing(node, "n3", { origin: theirs }));
+    node.hear(agreeing(node, "n2", { origin: ours }));
+    node.fire("grace");
+    assert.deepEqual(node.standing.charter?.origin, founds ? ours : undefined);
+  }
+});
+
+test("a founder that has restarted with other terms does not take over the charter that lists its disk", () => {
+  const node = new TestNode(undefined, { origin: { ...NO_ORIGIN, terms: "changed" } });
+  const charter = { ...charterAt(1), disks: [...node.page.view, ...charterAt(1).disks.slice(1)] };
+  node.hear(reportOf("n2", { charter }));
+  assert.deepEqual([node.standing.charter, node.peer("n2")!.objection], [undefined, "otherFounders"]);
+});
+
+test("an empty disk joins no cluster that it knows to be replaced", () => {
+  const node = new TestNode(undefined);
+  const charter = { ...charterAt(2), origin: { ...RESTORED, replaces: ["cluster-1"] } };
+  node.hear(reportOf("n2", { charter, rosters: rostersOf(["n2"], 0) }));
+  node.hear(reportOf("n3"));
+  assert.equal(node.standing.charter, undefined);
+});
+
+test("a disk is set aside for a successor only if that has served, and answers at a member's address", () => {
+  const successor = { charter: { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: ["cluster-1"] } } };
+  const node = new TestNode(pageOf("n1"));
+  node.hear(reportOf(N4, successor));
+  node.hear(reportOf("n2", { ...successor, hasServed: false }));
+  assert.equal(node.standing.verdict, undefined);
+  node.hear(reportOf("n2", successor));
+  assert.deepEqual(node.standing.verdict, { type: "replaced" });
+});
+
+test("a node that is dialled under its next name gets in touch with the caller, and so learns of its removal", () => {
+  const node = new TestNode(pageOf("n1"));
+  const caller = reportOf(N4, { rosters: rostersOf([N4], 9, FOUNDERS) });
+  node.tick(5);
+  node.receive("n4", { ...caller, to: "n1+2" });
+  assert.equal(node.peer("n4")!.address, "at-n4");
+  node.hear(caller);
+  node.tick(2);
+  assert.deepEqual(node.standing.verdict, { type: "removed" });
+});
+
+test("a cluster cannot resume without a disk that is damaged, or that may have become a voter", () => {
+  const stranded = (id: NodeId, changes: Partial<Report>) =>
+    reportOf(id, { abstains: true, end: { term: 1, index: 5 }, ...changes });
+  const withLearner = (promotable: readonly NodeId[]): readonly Roster[] => {
+    return [{ ...firstRoster(1, FOUNDING), configuration: { ...FOUNDING, learners: [N4], promotable }, index: 3 }];
+  };
+  for (const [changes, heir] of [
+    [{ rosters: withLearner([]) }, "n2"],
+    [{ rosters: withLearner([N4]) }, undefined],
+    [{ end: undefined }, undefined],
+  ] as const) {
+    const node = new TestNode(pageOf("n1"));
+    const groups = [{ group: 1, leader: "none", committed: undefined, end: { term: 1, index: 4 } }] as const;
+    node.tell({ type: "host", groups, contacts: contactsOf(FOUNDERS) });
+    node.hear(stranded("n2", {}));
+    node.hear(stranded("n3", changes));
+    assert.equal(node.standing.heir, heir);
+  }
 });
 
 test("an empty disk that may not rejoin stops, and so does a grown cluster's member that would found it again", () => {
@@ -351,7 +429,7 @@ function withoutGroups(config: Partial<AdmissionConfig>) {
 test("with the rule none, nodes found nothing, and accept each other even after a wipe", () => {
   const { standings, start, wipe, openAt } = withoutGroups({ founding: "none", founders: [] });
   start(["n1", "n2"]);
-  assert.deepEqual([openAt("n1"), standings.get("n1")!.clusterId, standings.get("n1")!.wait], [["n2"], "", undefined]);
+  assert.deepEqual([openAt("n1"), idIn(standings.get("n1")!), standings.get("n1")!.wait], [["n2"], "", undefined]);
   wipe("n2");
   start(["n2"]);
   assert.deepEqual([openAt("n1"), openAt("n2"), standings.get("n2")!.verdict], [["n2"], ["n1"], undefined]);
@@ -361,9 +439,9 @@ test("with the rule majority, half of the founders found nothing", () => {
   const founders = [...FOUNDERS, "n4"];
   const { standings, start } = withoutGroups({ founding: "majority", founders });
   start(["n1", "n2"], founders);
-  assert.equal(standings.get("n1")!.clusterId, "");
+  assert.equal(idIn(standings.get("n1")!), "");
   start(["n3"], founders);
-  assert.notEqual(standings.get("n1")!.clusterId, "");
+  assert.notEqual(idIn(standings.get("n1")!), "");
 });
 
 test("a cluster without groups takes its members from the settings, and each has one disk for good", () => {

@@ -38,7 +38,7 @@ export interface Member {
   readonly address: Address;
 }
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> &
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "founding" | "urlsOf" | "settings"> &
   Partial<EtcdSettings>;
 
 export class TestCluster {
@@ -78,7 +78,15 @@ export class TestCluster {
         const store = new EtcdStore();
         const group = node.replicate({ ...own, machine: store });
         const settings = { ...defaultsOf(table), ...this.options };
-        const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
+        const server = new EtcdServer({
+          settings,
+          node,
+          group,
+          store,
+          founding: () => ({ founders: members, salt: "" }),
+          urlsOf: (each, at) => (at === "" ? members.get(each) : { peerUrls: [`http://${at}`], clientUrls: [] }),
+          ...this.options,
+        });
         return { group, store, server, close: () => server.close(0) };
       },
       { name, members: addresses, dataDir: path.join(directory, name) },

@@ -34,7 +34,7 @@ import { HttpService } from "./http.ts";
 import { JsonGateway } from "./json/json-gateway.ts";
 import { METHODS } from "../wire/methods.ts";
 import { limitsOf, MESSAGE_OVERHEAD } from "./limits.ts";
-import { type MemberUrls, MemberList } from "./members.ts";
+import { type Founding, type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics/metrics.ts";
 import type { Denials } from "./operations.ts";
 import { registerAdministration } from "./administration.ts";
@@ -46,13 +46,10 @@ export interface EtcdServerOptions {
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly settings: MemberSettings;
-  /** Initial URLs of the founders, from which their ids are computed. */
-  readonly members: ReadonlyMap<NodeId, MemberUrls>;
-  /**
-   * Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. By
-   * default, founders keep their initial URLs, and other members have only a peer URL.
-   */
-  readonly urlsOf?: (node: NodeId, address: string) => MemberUrls | undefined;
+  /** Returns what the ids of the cluster and its founders are computed from. */
+  readonly founding: () => Founding;
+  /** Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. */
+  readonly urlsOf: (node: NodeId, address: string) => MemberUrls | undefined;
   /** Carries out membership changes. By default, only this group's membership is changed. */
   readonly change?: ChangeMembers;
   readonly denials?: Denials;
@@ -142,7 +139,7 @@ export class EtcdServer {
     const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps, maxConcurrentStreams };
     const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);
     const token = options.clusterToken ?? "quorate";
-    const memberList = memberListOf(options, token);
+    const memberList = new MemberList({ ...options, self: node.name, token });
     const headers = new Headers(memberList, () => group.log.term);
     this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
     const callers = new Callers(store, this.tokens, member?.certificatesNameUsers);
@@ -297,17 +294,4 @@ function reportSpace(capacity: Capacity, { node, group, store }: EtcdServerOptio
     const remedy = "delete keys and run quorate kv compact, or raise the quota on all members";
     node.logger.warn(facts, `${group.name} is full, and rejects puts, leases and locks: ${remedy}`);
   });
-}
-
-/** The default for `urlsOf`: founders keep their initial URLs, and other members have only a peer URL. */
-function urlsFrom(founders: ReadonlyMap<NodeId, MemberUrls>): NonNullable<EtcdServerOptions["urlsOf"]> {
-  return (name, address) => {
-    if (address === "") return founders.get(name);
-    return { peerUrls: [`http://${address}`], clientUrls: [] };
-  };
-}
-
-function memberListOf(options: EtcdServerOptions, token: string): MemberList {
-  const { node, group, members: founders, urlsOf = urlsFrom(founders) } = options;
-  return new MemberList({ self: node.name, founders, token, group, urlsOf });
 }

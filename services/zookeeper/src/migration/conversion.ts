@@ -1,22 +1,23 @@
 /**
  * Converts ZooKeeper's files (`version-2`) into a node's data directory, and back, while no server runs.
  *
- * Each founder converts its own files. Its cluster token names the resulting state, so only servers with equal states accept
- * each other. choice.ts explains how servers with different states come to agree on one.
+ * Each founder converts its own files. The result is its first state, so only servers with equal states found an
+ * ensemble together. choice.ts explains how servers with different states come to agree on one.
  */
 
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
-import { firstState, seedOf, readSurvivor, writeMember } from "@quorate/host";
+import { firstState, readOrigin, readSurvivor, writeMember } from "@quorate/host";
 import { encode } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
 import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
 
 import { ZooConfigError } from "../compat/config-error.ts";
+import type { ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
-import { zookeeper } from "../service.ts";
+import { GROUP } from "../settings.ts";
 import { sessionCodec } from "../state/results.ts";
 import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
 import type { ConvertedState } from "./choice.ts";
@@ -25,22 +26,13 @@ import { importedSessions } from "./imported-sessions.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { exportTree, loadCommands } from "./transfer.ts";
 
-/** Prefix of the cluster token of an ensemble that was converted from ZooKeeper's data. */
-export const CONVERTED = "converted-";
-const TOKEN = new RegExp(`^${CONVERTED}([\\da-f]+)-(\\d+)-([\\da-f]+)-(.*)`);
-
-/** What a conversion needs to know about a server that founds the new cluster. */
-interface Founder {
-  readonly name: string;
-  readonly dataDir: string;
-  readonly clusterToken: string;
-  readonly founders: readonly { readonly name: string }[];
-}
+/** The id of a first state that was converted from ZooKeeper's data. It has the zxid, the epoch and the hash. */
+const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
 const REPLACED = "quorate.replaced";
-/** Name of the file in a founder's data directory that has its cluster token, and says which files it has converted. */
-const ORIGIN = "converted";
+/** Name of the file in a founder's data directory that says which files it has converted. */
+const SOURCES = "converted";
 
 /** A tree in the form in which a cluster begins with it. */
 export interface Converted {
@@ -74,25 +66,22 @@ function parseList({ files }: Readonly<Record<string, unknown>>): readonly unkno
 }
 
 /**
- * Converts ZooKeeper's files into the data directory of a founding server, unless that has been done. Resolves to `place`
- * with the cluster token of the directory.
+ * Converts ZooKeeper's files into the data directory of a founding server, unless that has been done. Resolves to the
+ * state in that directory.
  * @param warn - Is told of snapshots that were passed over.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
-export async function convert<ServerPlacement extends Founder>(
+export async function convert(
   config: ZooConfig,
   place: ServerPlacement,
   warn: (text: string) => void,
-): Promise<ServerPlacement> {
-  const origin = readSmallFile(path.join(place.dataDir, ORIGIN), ({ files, clusterToken }) => {
-    return typeof clusterToken === "string" ? { files, clusterToken } : undefined;
-  });
+): Promise<ConvertedState> {
+  const sources = readSmallFile(path.join(place.dataDir, SOURCES), ({ files }) => ({ files }));
   // Keep the directory, because it may have another server's tree, and the server may have voted for that.
-  if (typeof origin === "object" && origin.files === fingerprintOf(config, place)) {
-    return { ...place, clusterToken: origin.clusterToken };
+  if (typeof sources !== "object" || sources.files !== fingerprintOf(config, place)) {
+    await writeConverted(config, place, await readConverted(config, warn), "keep");
   }
-  const converted = await readConverted(config, warn);
-  return { ...place, clusterToken: await writeConverted(config, place, converted, "keep") };
+  return stateIn(place.dataDir)!;
 }
 
 /**
@@ -140,49 +129,46 @@ export function loadTree(tree: ImportedTree, { zxid, epoch }: Omit<ConvertedStat
 }
 
 /**
- * Writes a founder's data directory, and resolves to its cluster token.
+ * Writes a founder's data directory.
  * @param former - What becomes of a directory that exists. One that is kept gets another name.
  * @throws StorageError
  */
 export async function writeConverted(
   config: ZooConfig,
-  place: Founder,
+  place: ServerPlacement,
   { machine, state }: Converted,
   former: "keep" | "delete",
-): Promise<string> {
-  const { name, dataDir } = place;
-  const clusterToken = `${CONVERTED}${state.zxid.toString(16)}-${state.epoch}-${state.hash}-${plainToken(place)}`;
+): Promise<void> {
+  const { name, dataDir, founders, clusterToken: seed } = place;
+  const origin = { state: `converted-${state.zxid.toString(16)}-${state.epoch}-${state.hash}`, replaces: [] };
   const fresh = `${dataDir}.tmp`;
   fs.rmSync(fresh, { recursive: true, force: true });
-  const founders = place.founders.map((founder) => founder.name);
-  const first = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
-  await writeMember({ name, dataDir: fresh, founders, seed: seedOf(founders, clusterToken) }, [first]);
-  writeSmallFile(path.join(fresh, ORIGIN), { files: fingerprintOf(config, place), clusterToken });
+  const first = firstState(GROUP.groupId, { name: GROUP.name, machine }, config.engine);
+  await writeMember({ name, dataDir: fresh, founders, seed, origin }, [first]);
+  writeSmallFile(path.join(fresh, SOURCES), { files: fingerprintOf(config, place) });
   const aside = fs.existsSync(dataDir) ? setAside(dataDir) : undefined;
   move(fresh, dataDir);
   if (aside !== undefined && former === "delete") fs.rmSync(aside, { recursive: true });
-  return clusterToken;
 }
 
-/** Splits the cluster token of a conversion into its state and the token that the ensemble would otherwise have. */
-export function parseToken(token: string): { readonly state: ConvertedState; readonly plain: string } | undefined {
-  const [, zxid = "", epoch, hash = "", plain] = TOKEN.exec(token) ?? [];
-  if (plain === undefined) return undefined;
-  return { state: { zxid: Number.parseInt(zxid, 16), epoch: Number(epoch), hash }, plain };
+/** Returns the state that a first state's id stands for, or undefined if it does not come from a conversion. */
+export function parseState(id: string = ""): ConvertedState | undefined {
+  const [, zxid = "", epoch, hash] = STATE_ID.exec(id) ?? [];
+  return hash === undefined ? undefined : { zxid: Number.parseInt(zxid, 16), epoch: Number(epoch), hash };
 }
 
-function plainToken({ clusterToken }: Founder): string {
-  return parseToken(clusterToken)?.plain ?? clusterToken;
+/** Returns the state that a conversion has written into a directory, if one has. */
+export function stateIn(dataDir: string): ConvertedState | undefined {
+  return parseState(readOrigin(dataDir)?.state);
 }
 
 /** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
-function fingerprintOf(config: ZooConfig, place: Founder): string {
+function fingerprintOf(config: ZooConfig, { founders, clusterToken, terms }: ServerPlacement): string {
   const files = originalPaths(config).map((file) => {
     const { size, mtimeMs } = fs.statSync(file);
     return `${path.basename(file)} ${size} ${mtimeMs}`;
   });
-  const founders = place.founders.map(({ name }) => name);
-  const facts = [files.toSorted(), founders.toSorted(), plainToken(place), config.engine, config.hasOldTtlNodes];
+  const facts = [files.toSorted(), founders, clusterToken, terms, config.engine, config.hasOldTtlNodes];
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex");
 }
 
@@ -194,7 +180,7 @@ function fingerprintOf(config: ZooConfig, place: Founder): string {
 export async function convertBack(config: ZooConfig, directory: string): Promise<string> {
   const machine = new ZooKeeperStore();
   const survivor = await readSurvivor(directory, (id) => {
-    return id === zookeeper.groupId ? { name: zookeeper.name, machine } : undefined;
+    return id === GROUP.groupId ? { name: GROUP.name, machine } : undefined;
   });
   const folder = path.join(config.dataDir, FOLDER);
   const name = `snapshot.${machine.zxid.toString(16)}`;
@@ -219,15 +205,10 @@ export async function convertBack(config: ZooConfig, directory: string): Promise
 }
 
 /** Renames a directory that is no longer used. Returns its new path. */
-export function setAside(directory: string): string {
-  const aside = `${asidePrefix(directory)}${Date.now()}`;
+function setAside(directory: string): string {
+  const aside = `${directory}.old-${Date.now()}`;
   move(directory, aside);
   return aside;
-}
-
-/** The start of every path to which {@link setAside} moves a directory. */
-export function asidePrefix(directory: string): string {
-  return `${directory}.old-`;
 }
 
 function move(from: string, to: string): void {

@@ -340,7 +340,10 @@ export class Group<Result> {
    */
   async reconfigure(
     changes: readonly MembershipChange[],
-    { timeoutMs = DEFAULT_TIMEOUT_MS, basedOn }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
+    {
+      timeoutMs = DEFAULT_TIMEOUT_MS,
+      basedOn,
+    }: { readonly timeoutMs?: number; readonly basedOn?: Index | undefined } = {},
   ): Promise<readonly Member[]> {
     const ofDisks = changes.map((change) => withDiskIds(this.disks, change));
     const response = await this.ask({ type: "reconfigure", changes: ofDisks, basedOn }, timeoutMs);
@@ -349,7 +352,8 @@ export class Group<Result> {
   }
 
   /**
-   * Asks these members whether they can serve clients, until `needed` of them can. It takes up to three seconds if some are down.
+   * Asks these members whether they can serve clients, until `needed` of them can. If some are down, that takes up to three
+   * seconds, or at least two election timeouts.
    * @throws HostError `rejected` or `timeout`.
    */
   async rollCall(

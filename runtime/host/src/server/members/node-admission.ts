@@ -6,6 +6,9 @@
 import {
   type AdmissionMessage,
   admissionMessageCodec,
+  type Charter,
+  NO_ORIGIN,
+  type Origin,
   type Standing,
   type Verdict,
 } from "@quorate/consensus/admission";
@@ -21,12 +24,14 @@ import {
   isMarkedFounder,
   isMarkedJoiner,
   markIndependent,
+  readOrigin,
   rejectDirectory,
   setAsideIfRejected,
   unmark,
+  writeOrigin,
 } from "./disk-standing.ts";
 import { checkFormerLogs, markHasPeers } from "./former-logs.ts";
-import { PageFile } from "./page-file.ts";
+import { PageFile, readPage } from "./page-file.ts";
 import type { PeerAddresses } from "./peer-addresses.ts";
 
 /** How often a node that belongs to no cluster looks for the file that `quorate init` writes. */
@@ -48,6 +53,10 @@ export interface Surroundings extends Pick<
 export class NodeAdmission {
   /** The running process. It is undefined before {@link start}. */
   process: HostedAdmission | undefined;
+  /** What a cluster would begin with if this directory founded one. {@link prepare} reads it. */
+  origin: Origin = NO_ORIGIN;
+  /** The charter that {@link prepare} has found on the disk. */
+  storedCharter: Charter | undefined;
   private readonly options: NodeOptions;
   private readonly node: Surroundings;
   private pageFile: PageFile | undefined;
@@ -80,8 +89,11 @@ export class NodeAdmission {
    */
   async prepare(): Promise<void> {
     const { logger } = this.node;
-    const aside = this.mayRejoin ? await setAsideIfRejected(this.options.dataDir) : undefined;
+    const { dataDir, terms = "" } = this.options;
+    const aside = this.mayRejoin ? await setAsideIfRejected(dataDir) : undefined;
     if (aside !== undefined) logger.warn(`the rejected data was moved to ${aside}`);
+    this.storedCharter = readPage(dataDir)?.charter;
+    this.origin = { ...NO_ORIGIN, ...readOrigin(dataDir), terms };
     this.hasFormerLog = await checkFormerLogs(this.options, logger);
   }
 
@@ -102,6 +114,8 @@ export class NodeAdmission {
     const { node } = this;
     const { name, dataDir } = this.options;
     markIndependent(dataDir, this.options.isIndependent === true);
+    // This mends a copy of the file that is damaged, and otherwise changes nothing.
+    if (this.origin.state !== "") writeOrigin(dataDir, this.origin);
     let firstError: unknown;
     const pageFile = new PageFile(dataDir, {
       onDurable: (place) => process.hosted.onDurable(place),
@@ -199,7 +213,7 @@ export class NodeAdmission {
   private configOf(storedGroups: readonly number[]): AdmissionOptions["config"] {
     const { options } = this;
     const { run, addresses } = this.node;
-    const { name, dataDir, seed = "", replaces = [], founding = "all" } = options;
+    const { name, dataDir, seed = "", resumesUnasked = false, founding = "all" } = options;
     const founders = (options.founders ?? [...options.members.keys()]).toSorted();
     return {
       run,
@@ -212,7 +226,9 @@ export class NodeAdmission {
       founding: founding === "init" && storedGroups.length > 0 ? "majority" : founding,
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
-      replaces,
+      // A damaged disk runs no group, so its first state does not matter.
+      origin: this.damage === undefined ? this.origin : NO_ORIGIN,
+      resumesUnasked,
       storedGroups,
       isDamaged: this.damage?.type === "log",
       position: this.position,
@@ -222,14 +238,12 @@ export class NodeAdmission {
   private onStanding(standing: Standing): void {
     const { options, node } = this;
     this.wake();
-    if (standing.clusterId !== "" && this.watchingInit !== undefined) {
+    if (standing.charter !== undefined && this.watchingInit !== undefined) {
       clearInterval(this.watchingInit);
       this.watchingInit = undefined;
       if (options.isIndependent !== true) unmark(options.dataDir);
     }
     if (standing.met.length > 0 && node.wal() !== undefined) markHasPeers(options);
-    const others = standing.invitation.filter(({ name }) => name !== options.name).map(({ address }) => address);
-    if (standing.invitation.length > 0) options.onInvited?.(others);
     node.onStanding(standing);
   }
 }
