@@ -24,8 +24,8 @@ export function publish(result: Result): void {
   writeFileSync(path.join(ROOT, "bench/summary.svg"), plot(results));
   update("bench/README.md", `${table(results)}\n\n${PLOT_LINK}`);
   update("README.md", frontPage(results));
-  // The format check covers the front page, and wants the columns of its table aligned.
-  execFileSync(path.join(ROOT, "node_modules/.bin/oxfmt"), ["README.md"], { cwd: ROOT });
+  // The format check wants the columns of the tables aligned.
+  execFileSync(path.join(ROOT, "node_modules/.bin/oxfmt"), ["README.md", "bench/README.md"], { cwd: ROOT });
 }
 
 function update(page: string, content: string): void {
