@@ -151,7 +151,9 @@ test("a cluster of three", async (t) => {
       present.map(({ name }) => name),
       ["n1", "n2"],
     );
-    assert.equal(again.lines.length, 1, "the removed node is not started");
+    // On a busy machine, a change of leader may follow at once.
+    const others = again.lines.filter((line) => !line.includes('"event":"leader"'));
+    assert.equal(others.length, 1, "the removed node is not started");
   });
 });
 
