@@ -339,12 +339,12 @@ export class RunningNode {
    * fails.
    */
   private save(): void {
-    const { dataDir, kept, joinedCluster, isJoiner } = this.options.settings;
+    const { dataDir, kept, joinedCluster } = this.options.settings;
     for (const file of CLUSTER_FILES.flatMap((each) => each.mend(dataDir))) {
       this.logger.warn(`${file} was damaged, and has been written again`);
     }
     saveKept(dataDir, kept);
-    if (isJoiner === true && this.node.clusterId === "") markJoiner(dataDir);
+    if (joinedCluster !== undefined && this.node.clusterId === "") markJoiner(dataDir);
     if (joinedCluster !== undefined) saveCluster(dataDir, joinedCluster);
   }
 
@@ -356,7 +356,7 @@ export class RunningNode {
       name,
       members: new Map(cluster.map((member) => [member.name, member])),
       addressOf: settings.addressOf,
-      founders: settings.isJoiner === true ? [] : founders,
+      founders: settings.joinedCluster === undefined ? founders : [],
       // A node without any replicated log has nothing that a second founding could lose.
       founding:
         cluster.length === 1 && !needMajority(services) && !needsMemberList(settings) ? "all" : settings.founding,

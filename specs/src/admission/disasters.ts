@@ -9,7 +9,6 @@ import { fingerprint, type Random } from "@quorate/kernel";
 import type { RunView } from "@quorate/lab";
 
 import type { Machine } from "./machine.ts";
-import type { Operator } from "./operator.ts";
 import { type Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
 import type { MachineVocabulary } from "./vocabulary.ts";
@@ -17,6 +16,15 @@ import type { MachineVocabulary } from "./vocabulary.ts";
 /** The interval at which the operator looks whether the next snapshot is due, and how often it does so. */
 const LOOK_MS = 100;
 const LOOKS = 30;
+
+/** The operator's ordinary deeds, of which a disaster consists. */
+interface Operator {
+  readonly mayGiveUp: boolean;
+  giveUp(): void;
+  restart(site: Site): void;
+  empty(site: Site, isJoiner: boolean): void;
+  switchOff(site: Site, forMs: number): void;
+}
 
 export class Disasters {
   /** After all volumes were put back, the number of starts that each had then. It is empty once the cluster has resumed. */

@@ -188,10 +188,10 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   persisted(node: NodeId, { stored }: MachineVocabulary["Record"]): void {
     if (stored.type !== "page") return;
     const { rosters, sightings, charter, disk } = stored.page;
-    const taken = [disk, ...(charter?.disks ?? [])].map(({ directory }) => directory);
+    const taken = new Set([disk, ...(charter?.disks ?? [])].map(({ directory }) => directory));
     for (const { volume } of charter === undefined ? [] : this.truth.sites) {
       const { state } = volume.restored?.origin ?? charter!.origin;
-      if (state === charter!.origin.state || !taken.includes(volume.page?.disk.directory ?? "")) continue;
+      if (state === charter!.origin.state || !taken.has(volume.page?.disk.directory ?? "")) continue;
       this.fail("admission-I9", `${volume.page!.name} has ${state}, but is in a cluster of ${charter!.origin.state}`);
     }
     for (const ids of [

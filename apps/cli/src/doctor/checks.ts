@@ -95,10 +95,8 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   const resumedMs = Math.min(...reports.map(({ resumedAgoMs = Infinity }) => resumedAgoMs));
   if (resumedMs < RESUMED_MS) {
     const problem = `the cluster has resumed from rolled-back disks ${duration(resumedMs)} ago. ${ROLLED_BACK}`;
-    findings.push({
-      problem,
-      remedy: "restart the clients, and reset the highest token wherever you compare fencing tokens",
-    });
+    const remedy = "restart the clients, and reset the highest token wherever you compare fencing tokens";
+    findings.push({ problem, remedy });
   }
   const even = groups.find(({ voters }) => voters.length > 0 && voters.length % 2 === 0)?.voters.length;
   if (even !== undefined) {

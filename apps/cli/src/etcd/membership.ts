@@ -32,7 +32,7 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
     // The terms matter only if the first start has ended before the founding. The saved members are the founders then.
-    const founders = saved.members.map((member) => ({ ...member, isSecure: urls.advertised.isSecure }));
+    const founders = Array.from(saved.members, (member) => ({ ...member, isSecure: urls.advertised.isSecure }));
     const terms = readOrigin(dataDir) === undefined ? foundingTerms(founders) : "";
     return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, terms };
   }

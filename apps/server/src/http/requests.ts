@@ -80,16 +80,17 @@ export async function fetchStatuses(
   };
   const first = await Promise.all(members.map(({ name, http }) => ask(name, http, options.timeoutMs)));
   const reports = first.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
-  const running = reports.flatMap(({ groups, peers }) => {
+  const vouchedBy = ({ groups, peers }: NodeReport): readonly string[] => {
     const connected = Object.keys(peers).filter((name) => peers[name]);
     // If the leader is one of the slow ones, its followers' connections must stand in for its word.
     const isLeaderSlow = (leader: string): boolean => !reports.some(({ name }) => name === leader);
     return groups.flatMap(({ leader, followers = [] }) =>
       leader !== null && isLeaderSlow(leader) ? connected : followers,
     );
-  });
+  };
+  const running = new Set(reports.flatMap(vouchedBy));
   const again = members.map(async ({ name, http }, at) => {
-    return first[at]!.result.type === "noAnswer" && running.includes(name) ? ask(name, http, PATIENT_MS) : first[at]!;
+    return first[at]!.result.type === "noAnswer" && running.has(name) ? ask(name, http, PATIENT_MS) : first[at]!;
   });
   return Promise.all(again);
 }

@@ -50,12 +50,7 @@ export async function findPlace(
     sharesPeerPort: peerListener !== undefined,
     ...options,
   });
-  if (cluster === undefined) return undefined;
-  return {
-    ...withKept(joined(settings, cluster), cluster.kept, "the cluster"),
-    joinedCluster: cluster,
-    isJoiner: true,
-  };
+  return cluster && { ...withKept(joined(settings, cluster), cluster.kept, "the cluster"), joinedCluster: cluster };
 }
 
 /**

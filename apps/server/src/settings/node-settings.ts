@@ -51,9 +51,7 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
-  /** Whether the node has just learned that its cluster exists, so that it must not found one. */
-  readonly isJoiner?: boolean;
-  /** The cluster that has just accepted this node. The node saves it to disk when it starts. */
+  /** The cluster that has just accepted this node. The node saves it to disk when it starts, and founds no other. */
   readonly joinedCluster?: SavedCluster;
   /**
    * The files with certificates, keys and revocation lists. When one of these files changes, a running node reloads its

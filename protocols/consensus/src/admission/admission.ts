@@ -256,11 +256,11 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Joins a cluster that lists this node, if there is one (admission-A2). */
   private join(): void {
     const { name, view } = this.page;
-    const replaced = this.reports.flatMap(({ origin }) => origin.replaces);
+    const replaced = new Set(this.reports.flatMap(({ origin }) => origin.replaces));
     const hasRemoved = (offer: Report): boolean => hasLeft(configurationsOf(offer, this.groups), name);
     const offers = this.reports.filter((report) => {
       const { charter, abstains, contacts } = report;
-      if (charter === undefined || abstains || replaced.includes(charter.id) || this.objectionTo(report)) return false;
+      if (charter === undefined || abstains || replaced.has(charter.id) || this.objectionTo(report)) return false;
       // A cluster that has never served may be the result of a view that the other founders have left behind.
       if (!report.hasServed && !hasDisk(view, report.name, report.disk.directory)) return false;
       return hasRemoved(report) || idsIn(this.configurationsOf(report, contacts), name).length > 0;
@@ -440,8 +440,8 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   protected haveVotersSameRosters(): boolean {
     const { charter, diskId, rosters } = this.page;
-    const agreeing = this.fellows.filter((report) => isSame(report.rosters, rosters)).map((report) => report.diskId);
-    return this.voters.every((id) => id === diskId || !hasHadDisk(charter!, id) || agreeing.includes(id));
+    const agreeing = new Set(this.fellows.filter((each) => isSame(each.rosters, rosters)).map((each) => each.diskId));
+    return this.voters.every((id) => id === diskId || !hasHadDisk(charter!, id) || agreeing.has(id));
   }
 
   protected membersOfNewGroup(): Configuration {

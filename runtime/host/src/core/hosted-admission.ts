@@ -157,10 +157,8 @@ export class HostedAdmission {
       options.logger.info({ cluster: charter.id }, `${options.self} ${verb} the cluster ${charter.id}`);
     }
     if (heir !== undefined && heir !== before?.heir) {
-      options.logger.warn(
-        { heir },
-        `most disks were rolled back. The cluster can resume from that of ${heir}. ${RESUMED}`,
-      );
+      const text = `most disks were rolled back. The cluster can resume from that of ${heir}. ${RESUMED}`;
+      options.logger.warn({ heir }, text);
     }
     if (standing.verdict?.type === "outdated" && before?.verdict?.type !== "outdated") {
       options.logger.error(
