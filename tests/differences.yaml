@@ -180,6 +180,9 @@ etcd:
   - case: token of a WebSocket
     original: "[is not accepted](../../findings/etcd-websocket-ignores-token.sh) by 3.4 and 3.5.16"
     quorate: in `Authorization`, or as the subprotocols `Bearer, TOKEN`
+  - case: unusual values in JSON
+    original: '3.5.16 ignores an unknown name of an enum, such as `"ascend"` or `"1"`; it refuses `"0x4d"` as a number, and a line break in base64'
+    quorate: refuses the unknown name, because a mistyped comparison would compare something else; accepts the other two
   - case: malformed rest of a JSON stream
     original: ignored
     quorate: fails the call

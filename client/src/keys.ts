@@ -15,7 +15,8 @@ export interface Entry {
   readonly revision: number;
 }
 
-const decoder = new TextDecoder();
+/** By default, a decoder drops a byte order mark, and the text would not be the one that was stored. */
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function textOf(bytes: Uint8Array): string {
   return decoder.decode(bytes);

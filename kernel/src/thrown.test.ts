@@ -10,6 +10,10 @@ test("an error from another context is an error", () => {
   assert.deepEqual([isError(foreign), messageOf(foreign), asError(foreign)], [true, "from elsewhere", foreign]);
 });
 
+test("a DOMException from another context, such as the reason of an aborted signal in Jest, is an error", () => {
+  assert.equal(isError({ [Symbol.toStringTag]: "DOMException" }), true);
+});
+
 test("other values are no errors, even if they have a message", () => {
   for (const value of [undefined, null, "text", { message: "text" }]) assert.equal(isError(value), false);
   assert.deepEqual([messageOf("text"), asError(7).message], ["text", "7"]);

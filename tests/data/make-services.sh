@@ -58,7 +58,8 @@ async function write(name) {
 /** Writes so much that each group has a checkpoint. */
 async function pad() {
   const padding = "x".repeat(100_000);
-  for (const store of stores) await store.put("padding", padding);
+  await zookeeper.put("padding", padding);
+  await cell.open("/padding", { create: "may", contents: padding });
   quorate(padding, "documents", "import", "padding", "--text", "text");
   for (let i = 0; i < 250; i++) {
     await transactions.run(async (tx) => {

@@ -3,7 +3,15 @@
  * are names, and default values are omitted.
  */
 
-import { type DescMessage, fromJson, type JsonObject, type JsonValue, toBinary, toJson } from "@bufbuild/protobuf";
+import {
+  type DescMessage,
+  fromJson,
+  type JsonObject,
+  type JsonValue,
+  ScalarType,
+  toBinary,
+  toJson,
+} from "@bufbuild/protobuf";
 
 import { decode, ProtobufError } from "./decode.ts";
 
@@ -39,14 +47,19 @@ export function binaryOfJson(schema: DescMessage, json: unknown): Buffer {
 
 /**
  * Removes the members that the schema does not have. The library's own option for this also ignores unknown names of enums,
- * so that a mistyped target of a comparison would compare something else.
+ * so that a mistyped target of a comparison would compare something else. It also removes the members that are null,
+ * which some clients send for the unused members of a oneof, and which the library would count as set.
+ * @throws Error if bytes contain a space. The library skips spaces in base64, so it would store a plain text as garbage.
  */
 function knownIn(schema: DescMessage | undefined, json: unknown, depth: number): unknown {
   if (schema === undefined || typeof json !== "object" || json === null || depth === 0) return json;
   if (Array.isArray(json)) return json.map((item) => knownIn(schema, item, depth - 1));
   const known = Object.entries(json).flatMap(([key, value]) => {
     const field = schema.fields.find(({ name, jsonName }) => key === name || key === jsonName);
-    return field === undefined ? [] : [[key, knownIn(field.message, value, depth - 1)]];
+    if (field === undefined || value === null) return [];
+    const isText = field.scalar === ScalarType.BYTES && typeof value === "string" && value.includes(" ");
+    if (isText) throw new Error(`the value of ${key} is not base64`);
+    return [[key, knownIn(field.message, value, depth - 1)]];
   });
   return Object.fromEntries(known);
 }

@@ -46,6 +46,16 @@ test("JSON may have unknown members, but no unknown name of an enum", () => {
   assert.throws(() => binaryOfJson(txn.schema.input, { compare: [{ target: "MOD_REVISION" }] }), ProtobufError);
 });
 
+test("JSON may spell names in lowerCamelCase, and may have null for the unused members of a oneof", () => {
+  const success = [{ requestRange: { key: "YQ==", keysOnly: true }, requestTxn: null }];
+  const json = jsonOfBinary(txn.schema.input, binaryOfJson(txn.schema.input, { success }));
+  assert.deepEqual(json, { success: [{ request_range: { key: "YQ==", keys_only: true } }] });
+});
+
+test("a value that the sender forgot to encode as base64 is refused", () => {
+  assert.throws(() => binaryOfJson(METHODS.put.schema.input, { key: "YQ==", value: "hello world" }), ProtobufError);
+});
+
 test("the client may repeat reads, but not writes", () => {
   const isRead = (name: keyof typeof METHODS) => METHODS[name].isRead;
   assert.ok((["range", "watch", "leaseTimeToLive", "memberList", "authenticate"] as const).every(isRead));
