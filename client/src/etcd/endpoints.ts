@@ -63,7 +63,7 @@ export interface CallOptions {
   readonly onFailure?: OnFailure;
 }
 
-/** What a unary call needs of a method. The codecs in txn.ts offer no more than this. */
+/** What a unary call needs of a method. The codecs in txn.ts and range.ts offer no more than this. */
 export interface UnaryMethod<Request, Response> extends GrpcMethod<Request, Response> {
   readonly isRead: boolean;
   readonly request: GrpcMethod<Request, Response>["request"] & {

@@ -23,6 +23,7 @@ import { type CallOptions, Endpoints, type EndpointsOptions } from "./endpoints.
 import { breakLock, readLocks } from "./lock-status.ts";
 import { EtcdLocks } from "./locks.ts";
 import { entryOf, rangeOf } from "./messages.ts";
+import { RANGE } from "./range.ts";
 import { openSession } from "./session.ts";
 import { follow } from "./watch.ts";
 
@@ -113,7 +114,7 @@ export class Etcd implements Service {
   }
 
   private async range(keys: Keys, revision: number, options: CallOptions): Promise<State> {
-    const { header, kvs } = await this.endpoints.call(METHODS.range, { ...rangeOf(keys), revision }, options);
-    return { revision: header?.revision ?? 0, entries: kvs.map(entryOf) };
+    const read = await this.endpoints.call(RANGE, { ...rangeOf(keys), revision }, options);
+    return { revision: read.revision, entries: read.kvs.map(entryOf) };
   }
 }

@@ -1,13 +1,14 @@
 /** Lists and breaks the locks of all clients on etcd. */
 
 import type { Limit } from "@quorate/calls";
-import { binaryOf, type KeyValueMessage, METHODS } from "@quorate/etcd/wire";
+import { binaryOf, type KeyValueMessage } from "@quorate/etcd/wire";
 
 import { type Keys, textOf } from "../keys.ts";
 import { entriesPrefix, lockNameOf, readLabel } from "../lock-keys.ts";
 import { type LockStatus, type QueueEntry, statusOf } from "../queue.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";
+import { RANGE } from "./range.ts";
 import { type Operation, TXN } from "./txn.ts";
 
 export async function readLocks(endpoints: Endpoints, names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
@@ -34,7 +35,7 @@ export async function breakLock(endpoints: Endpoints, name: string, limit?: Limi
 }
 
 async function readEntries(endpoints: Endpoints, names: Keys, limit?: Limit): Promise<readonly KeyValueMessage[]> {
-  return (await endpoints.call(METHODS.range, rangeOf({ prefix: entriesPrefix(names) }), { limit })).kvs;
+  return (await endpoints.call(RANGE, rangeOf({ prefix: entriesPrefix(names) }), { limit })).kvs;
 }
 
 function entryOf({ key, value, createRevision: token, modRevision }: KeyValueMessage): QueueEntry {

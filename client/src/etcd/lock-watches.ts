@@ -24,6 +24,7 @@ import { readLabel } from "../lock-keys.ts";
 import { holdersIn, type Mode, type Place } from "../queue.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import type { KeyRange } from "./messages.ts";
+import { RANGE } from "./range.ts";
 import { PUT } from "./witness.ts";
 
 /** One stream of watches, from its opening until it breaks. */
@@ -136,11 +137,7 @@ export class QueueWatches {
 
   private async load(queue: QueueCopy, { stream }: Watching): Promise<void> {
     try {
-      await queue.load(async () => {
-        const request = { ...queue.range, keysOnly: true };
-        const { header, kvs } = await this.endpoints.call(METHODS.range, request, { isBackground: true });
-        return { revision: header?.revision ?? 0, kvs };
-      });
+      await queue.load(() => this.endpoints.call(RANGE, { ...queue.range, keysOnly: true }, { isBackground: true }));
     } catch (error) {
       this.fail(queue, error);
       if (hasCode(error, "unavailable")) stream.cancel();

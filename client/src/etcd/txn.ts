@@ -166,7 +166,7 @@ function readResult(outer: ProtoReader): Result {
 }
 
 /** Reads one integer field of a message, and skips the others. */
-function readInteger(reader: ProtoReader, wanted: number): number {
+export function readInteger(reader: ProtoReader, wanted: number): number {
   let value = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === wanted) value = reader.int64();

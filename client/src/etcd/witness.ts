@@ -8,10 +8,11 @@
  */
 
 import { hasCode, QuorateError } from "@quorate/calls";
-import { type EventMessage, type KeyValueMessage, METHODS } from "@quorate/etcd/wire";
+import { type EventMessage, type KeyValueMessage } from "@quorate/etcd/wire";
 
 import type { CallOptions, Endpoints } from "./endpoints.ts";
 import type { KeyRange } from "./messages.ts";
+import { RANGE } from "./range.ts";
 
 /** What the first key of `range` looked like when the watch last reported a change. */
 export interface Witness {
@@ -39,7 +40,7 @@ export async function readWitness(
   options: CallOptions,
 ): Promise<Witness | "future" | "compacted"> {
   try {
-    const { kvs } = await endpoints.call(METHODS.range, { ...range, revision, limit: 1 }, options);
+    const { kvs } = await endpoints.call(RANGE, { ...range, revision, limit: 1 }, options);
     return { range, first: kvs[0] };
   } catch (error) {
     if (hasCode(error, "compacted")) return "compacted";

@@ -9,6 +9,7 @@ export {
   type EventMessage,
   type KeyValueMessage,
   METHODS,
+  type RangeRequestMessage,
   type RangeResponseMessage,
   type WatchCreateRequest,
   watchCreateRequest,
