@@ -44,9 +44,14 @@ test("a change of members that is cancelled on its way has an unknown outcome", 
   await using replica = await open({ ...alone(), machine: journal() });
   await replica.execute("first");
   const controller = new AbortController();
+  const adding = replica.addMember("c", undefined, { signal: controller.signal });
+  // A removal is not on its way yet, because it first asks whether enough members would be left.
   const removing = replica.removeMember("b", { signal: controller.signal });
   controller.abort();
-  await assert.rejects(removing, { code: "cancelled", outcome: "unknown" });
+  await Promise.all([
+    assert.rejects(adding, { code: "cancelled", outcome: "unknown" }),
+    assert.rejects(removing, { code: "cancelled", outcome: "never" }),
+  ]);
 });
 
 test("close lets a waiting command finish, but gives up on a hanging machine after its timeout", async () => {

@@ -48,11 +48,11 @@ test("a client without .proto files can call the methods that reflection describ
   try {
     const member = await cluster.leader();
     const listed = await ask(member.address, "v1alpha", LIST_SERVICES, "*", 0x32);
-    const services = listed.map((service) => Buffer.from(fieldsOf(service, 0x0a)[0]!).toString());
+    const services = new Set(listed.map((service) => Buffer.from(fieldsOf(service, 0x0a)[0]!).toString()));
     for (const service of ["KV", "Watch", "Lease", "Auth", "Maintenance", "Cluster"]) {
-      assert.ok(services.includes(`etcdserverpb.${service}`), service);
+      assert.ok(services.has(`etcdserverpb.${service}`), service);
     }
-    assert.ok(services.includes("grpc.health.v1.Health"));
+    assert.ok(services.has("grpc.health.v1.Health"));
     const descriptors = new Writer();
     for (const symbol of ["etcdserverpb.KV.Txn", "etcdserverpb.Maintenance"]) {
       const files = await ask(member.address, "v1", FILE_CONTAINING_SYMBOL, symbol, 0x22);

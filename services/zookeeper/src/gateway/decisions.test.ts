@@ -291,6 +291,9 @@ decision("a server returns with an empty disk", () => {
   assert.deepEqual(missingChanges(servers, configuration), [added]);
 });
 
+// This row needs an ensemble of processes, so its test is in tests/src/zookeeper/rare-routines.long.test.ts.
+decisions.push("all servers are restored from snapshots of different times");
+
 decision("an access control list has an address in an unusual form", async (t) => {
   const { port, store } = await serve(t);
   const client = await RawClient.connect(t, port);
