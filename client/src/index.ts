@@ -14,7 +14,7 @@ export { type Entry, type Keys } from "./keys.ts";
 export { type Lease, type LeaseOptions } from "./lease.ts";
 export { type LiveMap, type OnChange } from "./live-map.ts";
 export { type ExclusiveOptions, type Lock, type LockOptions, processName, type Tried } from "./lock.ts";
-export { connect, type ConnectOptions, connectOver, connectThrough, Quorate } from "./quorate.ts";
+export { connect, type ConnectOptions, connectOver, Quorate } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";
 export { type CronSchedule, loadCron } from "./schedule.ts";
 export { type Change, type ClusterMember } from "./service.ts";

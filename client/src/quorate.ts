@@ -15,7 +15,6 @@ import {
   Limit,
 } from "@quorate/calls";
 import { checkTls, warnOfUnknownVariables } from "@quorate/calls/node";
-import type { Dial } from "@quorate/grpc/client";
 import {
   checkFlag,
   checkFunction,
@@ -30,7 +29,6 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 import { type Addresses, readAddresses } from "./addresses.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import type { Link } from "./etcd/endpoints.ts";
-import { Etcd } from "./etcd/etcd.ts";
 import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
 import { Joins } from "./joins.ts";
 import { checkKey, checkKeys, type Entry, type Keys } from "./keys.ts";
@@ -90,21 +88,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   timeoutMs: true,
   logger: true,
 };
-const TIMEOUT_MS = 10_000;
-/**
- * The default logger in a simulation. It drops warnings about outages, which are normal there. A refusal by the cluster fails the
- * run, and so does the error of a job or a listener, such as a failed assertion.
- */
-const SIMULATION_LOG: Log = {
-  ...consoleLog,
-  warn(facts: string | { readonly code?: string }, text: string = "") {
-    if (typeof facts === "object" && facts.code === "refused") SIMULATION_LOG.error(text);
-  },
-  error(facts: string | { readonly err?: unknown }) {
-    // The simulator turns an unhandled rejection into a failure of the run.
-    void Promise.reject(typeof facts === "string" ? new Error(facts) : facts.err);
-  },
-};
+export const TIMEOUT_MS = 10_000;
 
 /**
  * Creates a client for a cluster. The connection is opened on the first call.
@@ -139,22 +123,6 @@ export function connectOver(
   }
   warnOfUnknownVariables(logger);
   return new Quorate(serviceAt(cluster, { tls, user, password, timeoutMs, link }), timeoutMs, logger, cluster);
-}
-
-/**
- * Creates the same client as {@link connect} does for etcd's API, but on connections that `dial` opens. The simulator
- * uses it to run the production client on a simulated network.
- */
-export function connectThrough(
-  dial: Dial,
-  endpoints: readonly string[],
-  timeoutMs: number = TIMEOUT_MS,
-  logger: Log = SIMULATION_LOG,
-): Quorate {
-  checkTimeout(timeoutMs);
-  checkLogger(logger);
-  const anonymous = { tls: undefined, user: undefined, password: undefined };
-  return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs, logger);
 }
 
 /**

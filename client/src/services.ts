@@ -3,8 +3,8 @@
 import type { ClientTls } from "@quorate/calls";
 
 import type { Addresses } from "./addresses.ts";
+import { deferredService } from "./deferred-service.ts";
 import type { Link } from "./etcd/endpoints.ts";
-import { Etcd } from "./etcd/etcd.ts";
 import type { Service } from "./service.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
@@ -23,8 +23,11 @@ export function serviceAt(
   const tls = options.tls ?? (isSecure ? {} : undefined);
   const common = { endpoints, tls, user, password, timeoutMs };
   switch (protocol) {
-    case "etcd":
-      return new Etcd({ ...common, link });
+    case "etcd": {
+      // Reading the schemas of etcd's messages takes longer than loading all the rest of the client.
+      const loading = import("./etcd/etcd.ts").then(({ Etcd }) => new Etcd({ ...common, link }));
+      return deferredService(loading, true);
+    }
     case "zookeeper":
       return new ZooKeeper({ ...common, chroot });
   }

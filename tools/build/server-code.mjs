@@ -24,10 +24,13 @@ const WORKERS = [
 ];
 const COMMAND = "apps/cli/src/quorate.ts";
 /**
- * Most applications load only the client, so all that it imports goes into one chunk. By itself, the bundler would spread
- * that over some forty files, one for each combination of entry points that share a module.
+ * Most applications load only the client, so all that it imports goes into one chunk, and all that its backend for etcd adds into
+ * a second. By itself, the bundler would spread that over some forty files, one for each combination of entry points that share a module.
  */
-const CLIENT_CHUNK = { name: "client", test: /\bclient[\\/]src[\\/]quorate\.ts$/ };
+const CLIENT_CHUNKS = [
+  { name: "client", test: /\bclient[\\/]src[\\/]quorate\.ts$/, priority: 1 },
+  { name: "etcd-client", test: /\bclient[\\/]src[\\/]etcd[\\/]etcd\.ts$/ },
+];
 const HOST_GLOBALS = "tools/build/host-globals.mjs";
 
 /** Replaces `import.meta.url`. It has a fallback, because a user's bundle has no `__filename` if it is an ES module. */
@@ -50,7 +53,7 @@ export async function writeServerCode(directory) {
       format: "cjs",
       strict: true,
       chunkFileNames: "chunk-[name].js",
-      codeSplitting: { groups: [CLIENT_CHUNK] },
+      codeSplitting: { groups: CLIENT_CHUNKS },
       minifyInternalExports: false,
       intro: ({ isEntry, name }) => (isEntry ? prologueOf(name) : ""),
     },

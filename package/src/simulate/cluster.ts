@@ -4,7 +4,8 @@
  */
 
 import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
-import { connectThrough, type Logger, type Quorate } from "@quorate/client";
+import type { Logger, Quorate } from "@quorate/client";
+import { connectThrough } from "@quorate/client/etcd";
 import { dialThrough, EtcdMembers, memberFormat } from "@quorate/etcd/simulated-members";
 import { checkOptionNames } from "@quorate/kernel";
 import type { Packet, ServiceNode } from "@quorate/simulation";

@@ -88,8 +88,7 @@ test("importing the client loads a small part of the package", async () => {
     console.log(JSON.stringify({ bytes, files: files.length }));`,
   );
   const { bytes, files } = JSON.parse(await installed.succeeds("node loaded.cjs"));
-  // About a third of these bytes are the library for Protocol Buffers and etcd's schemas (decision 0061).
-  assert.ok(bytes < 500_000 && files <= 3, `${bytes} bytes in ${files} files`);
+  assert.ok(bytes < 350_000 && files <= 3, `${bytes} bytes in ${files} files`);
 });
 
 test("every way to get a client gives an instance of the exported class", async () => {
