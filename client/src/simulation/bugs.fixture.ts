@@ -45,7 +45,8 @@ export const BUGS: readonly PastBug[] = [
     edit: [
       "etcd/lock-status.js",
       "const key = binaryOf(kv.key);",
-      "const key = binaryOf(kv.key); await endpoints.call(METHODS.leaseRevoke, { id: lease }).catch(() => {});",
+      `const key = binaryOf(kv.key);
+      await endpoints.call((await import("@quorate/etcd/wire")).METHODS.leaseRevoke, { id: lease }).catch(() => {});`,
     ],
     recipe: "breaking",
     symptom: /a host has lost a lock that nobody has broken/,

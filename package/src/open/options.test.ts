@@ -40,16 +40,16 @@ test("a command is not applied if its signal aborts before there is a leader", a
   await Promise.all([a.close({ timeoutMs: 0 }), b.close({ timeoutMs: 0 })]);
 });
 
-test("a change of members that is cancelled on its way has an unknown outcome", async () => {
+test("a request that is cancelled on its way to the leader has an unknown outcome", async () => {
   await using replica = await open({ ...alone(), machine: journal() });
   await replica.execute("first");
   const controller = new AbortController();
-  const adding = replica.addMember("c", undefined, { signal: controller.signal });
+  const transferring = replica.transferLeadership(undefined, { signal: controller.signal });
   // A removal is not on its way yet, because it first asks whether enough members would be left.
   const removing = replica.removeMember("b", { signal: controller.signal });
   controller.abort();
   await Promise.all([
-    assert.rejects(adding, { code: "cancelled", outcome: "unknown" }),
+    assert.rejects(transferring, { code: "cancelled", outcome: "unknown" }),
     assert.rejects(removing, { code: "cancelled", outcome: "never" }),
   ]);
 });
