@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { until } from "@quorate/testkit/wait";
+import { ClientConnection, read } from "@quorate/zookeeper/client";
+
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
@@ -18,4 +21,19 @@ test("a key that is no path is refused with the rule", async (t) => {
   const { client } = await startZooKeeperNode(t);
   const rule = /a path without the leading slash, such as a\/b/;
   await assert.rejects(client().put("/a", "1"), { code: "refused", message: rule });
+});
+
+test("many calls of one client share their reads of a queue", async (t) => {
+  const q = (await startZooKeeperNode(t)).client();
+  const listing = read("getChildren2", "/").op;
+  const { mock } = t.mock.method(ClientConnection.prototype, "request");
+  const lists = (): number => mock.calls.filter((call) => call.arguments[0].op === listing).length;
+  let open!: () => void;
+  const gate = new Promise<void>((resolve) => (open = resolve));
+  const calls = Array.from({ length: 300 }, () => q.lock("jobs", () => gate));
+  await until(() => mock.calls.filter((call) => call.arguments[0].op === read("exists", "/").op).length === 300);
+  assert.ok(lists() < 150, `${lists()} reads for 300 joins`);
+  open();
+  await Promise.all(calls);
+  assert.ok(lists() < 450, `${lists()} reads in all`);
 });

@@ -23,7 +23,6 @@ import {
   readNode,
   readStat,
   remove,
-  type Reply,
   SEQUENTIAL,
   setData,
   sync,
@@ -31,33 +30,17 @@ import {
 
 import { type Keys, textOf } from "../keys.ts";
 import { entriesPrefix, labelOf, lockNameOf, queueKey, readLabel } from "../lock-keys.ts";
-import {
-  holdersIn,
-  type LockStatus,
-  type Mode,
-  Place,
-  type QueueEntry,
-  RELEASE_MS,
-  statusOf,
-  WATCH_AFTER_MS,
-} from "../queue.ts";
+import { holdersIn, type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
 import type { LockRequest, OnFailure } from "../service.ts";
-import { orAborted } from "../signals.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory, nextSequence } from "./changes.ts";
+import { BACKGROUND, type Node, queueIn, QueueView, SEQUENCE } from "./queue-view.ts";
 import type { Caller, EnsembleSession } from "./session.ts";
 import type { SharedSession } from "./shared-session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, refusal } from "./tree.ts";
 
-interface Node extends Mode {
-  readonly path: string;
-}
-
-/** The end of an entry's name. Curator and kazoo look for the same texts. */
-const SEQUENCE = /(?:-lock-|__lock__)(\d{10})$/;
 const RETRY_MS = 200;
 const READ = { mayRepeat: true };
-const BACKGROUND = { mayRepeat: true, isBackground: true };
 
 /** One entry of this client, from its request until its node is gone. */
 export class OwnEntry {
@@ -65,6 +48,7 @@ export class OwnEntry {
   private readonly session: EnsembleSession;
   private readonly request: LockRequest;
   private readonly directory: string;
+  private readonly view: QueueView;
   /** The node's path without its sequence number. It is unique to this request. */
   private readonly start: string;
   /** Aborts when the entry is released or lost, which ends its watches. */
@@ -79,6 +63,7 @@ export class OwnEntry {
     this.session = shared.ensemble;
     this.request = request;
     this.directory = directory;
+    this.view = QueueView.join(this.session, directory);
     this.start = childOf(directory, `${labelOf(request)}${randomUUID()}-lock-`);
   }
 
@@ -117,14 +102,15 @@ export class OwnEntry {
       }
       if (!hasDirectory) operations.unshift(create(directory, { data: null, flags: CONTAINER }));
       this.mayExist = true;
-      const [reply, after] = await session.callAll([multi(...operations), list], { mayRepeat: false, onFailure });
+      const reply = await session.call(multi(...operations), { mayRepeat: false, onFailure });
       expectOk(reply);
       const failure = readFailure(reply.body);
-      if (failure === undefined) return queueIn(directory, after);
+      if (failure === undefined) return this.view.read(onFailure);
       this.mayExist = false;
       if (failure.code !== Code.noNode && failure.code !== Code.nodeExists) throw refusal(failure.code);
       if (failure.code === Code.noNode && !hasDirectory) await makeDirectory(session, parentOf(directory)!);
-      hasDirectory = !isMissing(after);
+      // Either we have found the directory missing, or have tried to create one that exists.
+      hasDirectory = failure.code === Code.nodeExists;
     }
   }
 
@@ -156,9 +142,10 @@ export class OwnEntry {
   private async watch(place: Place): Promise<void> {
     const { signal } = this.ending;
     if (place.wasGranted) await pause(WATCH_AFTER_MS, { signal, isBackground: true });
-    while (!signal.aborted) {
+    else await this.view.awaitTurn(place, this.request);
+    while (place.wasGranted && !signal.aborted) {
       try {
-        if (!(await (place.wasGranted ? this.awaitOwnChange(place) : this.awaitQueueChange(place)))) return;
+        if (!(await this.awaitOwnChange(place))) return;
       } catch (error) {
         // Keep retrying during an outage. It is up to the session to decide when the lock is lost.
         if (!hasCode(error, "unavailable")) throw error;
@@ -176,29 +163,11 @@ export class OwnEntry {
     return true;
   }
 
-  /** Grants the place, or waits until the queue before it may have changed. Returns false at once if its node is gone. */
-  private async awaitQueueChange(place: Place): Promise<boolean> {
-    const { session, directory } = this;
-    const { permits, isShared } = this.request;
-    // Any node before ours can free a semaphore's permit. A lock waits for only one node, so that a release wakes only one waiter.
-    const watched = permits > 1 ? watchQueue(session, directory) : undefined;
-    const queue = await (watched?.queue ?? readQueue(session, directory, false));
-    const at = queue.findIndex(({ path }) => path === place.id);
-    if (at < 0) return false;
-    if (holdersIn(queue).includes(queue[at]!)) place.grant();
-    else if (watched !== undefined) await orAborted(watched.changed, this.ending.signal);
-    else {
-      const { path } = queue.slice(0, at).findLast((node) => !(isShared && node.isShared))!;
-      const event = session.event(path, this.ending.signal);
-      if (!isMissing(await session.call(read("getData", path, true), BACKGROUND))) await event;
-    }
-    return true;
-  }
-
   /** Deletes the node, as {@link Place.release} describes. The session outlives the entry, so this goes on until it succeeds. */
   private async release(): Promise<boolean> {
     const { session, shared } = this;
     this.ending.abort();
+    this.view.leave(this.place?.id);
     let wasBroken = false;
     const deleteNode = async (): Promise<void> => {
       for (let path = this.place?.id; this.mayExist && !session.isClosed; path = undefined) {
@@ -261,41 +230,4 @@ async function readEntries(session: Caller, names: Keys): Promise<readonly Queue
       const isBroken = hasDelay && stat.version > 0;
       return { permits, isShared, name: lockNameOf(id), id, token: stat.czxid, value, isBroken };
     });
-}
-
-/** A read of a queue, which is current until `changed` resolves. */
-interface WatchedQueue {
-  readonly queue: Promise<readonly Node[]>;
-  readonly changed: Promise<void>;
-}
-
-/** Each session's watched queues, by path. One event wakes all of a session's waiters for a semaphore, so they share one read. */
-const watchedQueues = new WeakMap<EnsembleSession, Map<string, WatchedQueue>>();
-
-function watchQueue(session: EnsembleSession, directory: string): WatchedQueue {
-  const all = watchedQueues.get(session) ?? new Map<string, WatchedQueue>();
-  watchedQueues.set(session, all);
-  if (!all.has(directory)) {
-    const failing = new AbortController();
-    const changed = session.event(directory, failing.signal).then(() => void all.delete(directory));
-    const queue = readQueue(session, directory, true);
-    queue.catch(() => failing.abort());
-    all.set(directory, { queue, changed });
-  }
-  return all.get(directory)!;
-}
-
-async function readQueue(session: EnsembleSession, directory: string, isWatched: boolean): Promise<readonly Node[]> {
-  return queueIn(directory, await session.call(read("getChildren2", directory, isWatched), BACKGROUND));
-}
-
-/** Returns the entries in a reply to `getChildren2`, with the oldest first. */
-function queueIn(directory: string, reply: Reply): readonly Node[] {
-  if (isMissing(reply)) return [];
-  const nodes = readChildren(reply.body).flatMap((name) => {
-    const number = SEQUENCE.exec(name)?.[1];
-    return number === undefined ? [] : [{ ...readLabel(name), path: childOf(directory, name), number: Number(number) }];
-  });
-  // Sequence numbers start again at 0 after 2^31, so compare them by their signed distance in 31 bits.
-  return nodes.toSorted((a, b) => (a.number - b.number) << 1);
 }
