@@ -42,6 +42,9 @@ export function statusOf(stream: TransportStream): Promise<CallStatus> {
 
 /** The status of a call whose stream closed before the server sent a `grpc-status`. */
 function broken(resetCode: number | undefined): CallStatus {
+  if (resetCode === Http2Code.noError) {
+    return { ...UNSENT, message: "the answer has no gRPC status: is a proxy refusing the call?", isUnknown: true };
+  }
   // REFUSED_STREAM means that the server has not processed the call.
   return { ...UNSENT, isUnknown: resetCode !== Http2Code.refusedStream };
 }

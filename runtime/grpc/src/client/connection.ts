@@ -140,8 +140,8 @@ export class GrpcConnection {
     if (!isOfAnySize) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
     const stream = this.begin(headers, isBackground);
     if (stream === undefined) return Promise.resolve(UNSENT);
-    let answer: Response | undefined;
-    const reader = new MessageReader((bytes) => (answer = response.decode(bytes)));
+    let body: Buffer | undefined;
+    const reader = new MessageReader((bytes) => (body = bytes));
     let [isLate, isArriving] = [false, false];
     stream.on("data", (chunk: Buffer) => {
       isArriving = isOfAnySize;
@@ -157,8 +157,9 @@ export class GrpcConnection {
       clearInterval(timer);
       if (isLate) return LATE;
       if (status.code !== Status.ok) return status;
+      const answer = body && decoded(response, body);
       return answer === undefined
-        ? { code: Status.internal, message: "no response", isUnknown: true }
+        ? { code: Status.internal, message: "no valid response", isUnknown: true }
         : { code: status.code, message: status.message, isUnknown: false, response: answer };
     });
   }
@@ -241,12 +242,25 @@ async function* messagesOf<Response>(
   codec: GrpcMethod<never, Response>["response"],
 ): AsyncGenerator<Response, void, undefined> {
   if (stream === undefined) return;
-  const messages: Response[] = [];
-  const reader = new MessageReader((bytes) => messages.push(codec.decode(bytes)));
+  const messages: (Response | undefined)[] = [];
+  const reader = new MessageReader((bytes) => messages.push(decoded(codec, bytes)));
   // A lost connection only ends this loop, because the call's status reports it.
   for await (const chunk of stream) {
     reader.read(chunk);
-    yield* messages.splice(0);
+    for (const message of messages.splice(0)) {
+      // Leaving the loop cancels the call.
+      if (message === undefined) return;
+      yield message;
+    }
+  }
+}
+
+/** Returns undefined for a malformed message, which must fail only its call. */
+function decoded<Response>(codec: GrpcMethod<never, Response>["response"], bytes: Buffer): Response | undefined {
+  try {
+    return codec.decode(bytes);
+  } catch {
+    return undefined;
   }
 }
 

@@ -8,6 +8,7 @@ import { test, type TestContext } from "node:test";
 import type { TLSSocket } from "node:tls";
 
 import { Authority } from "@quorate/testkit/authority";
+import { until } from "@quorate/testkit/wait";
 
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType } from "../http2/protocol.ts";
@@ -168,4 +169,45 @@ test("with TLS, the client asks for HTTP/2 and for the host's name, and both sid
   await assert.rejects(open("127.0.0.1", { ...own, ca }), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
   await assert.rejects(open("localhost", { ...own, ca: stranger.pem }), /certificate/);
   await assert.rejects(open("localhost", { ca }), { code: /ECONNRESET|CERTIFICATE_REQUIRED/ });
+});
+
+test("a message that cannot be decoded fails only its call", async (t) => {
+  const { connection, call } = await serve(t, echo);
+  const method = { ...METHOD, response: { decode: () => assert.fail("malformed") } };
+  const status = await connection.unary(method, ONE, { timeoutMs: 60_000 });
+  assert.deepEqual(status, { code: Status.internal, message: "no valid response", isUnknown: true });
+  const stream = connection.stream(method);
+  stream.send(ONE);
+  assert.deepEqual([(await stream.responses.next()).done, (await stream.ended).isUnknown], [true, true]);
+  assert.deepEqual((await call()).response, ONE);
+});
+
+test("a proxy's refusal is not taken for a closed connection", async (t) => {
+  const { call } = await serve(t, (stream) => (stream.respond({ ":status": 403 }), stream.end("Forbidden")));
+  assert.match((await call()).message, /is a proxy refusing/);
+});
+
+test("the client sends no more than the connection's window allows", async (t) => {
+  const received: Buffer[] = [];
+  const server = net.createServer((socket) => {
+    // Each stream may have 16 MiB, but the connection keeps its 65,535 bytes.
+    socket.on("error", () => {}).write(frame(frameType.settings, 0, 0, Buffer.of(0, 4, 1, 0, 0, 0)));
+    socket.on("data", (chunk) => {
+      if (received.push(chunk) && chunk.includes(METHOD.path))
+        socket.write(frame(frameType.ping, 0, 0, Buffer.from("all sent")));
+    });
+  });
+  void (await connectTo(t, server)).call({ data: Buffer.alloc(1 << 20) });
+  await until(() => Buffer.concat(received).includes("all sent"));
+  assert.ok(Buffer.concat(received).length < 66_000);
+});
+
+test("a silent stream lasts for as long as the server answers PINGs", async (t) => {
+  const { connection, call } = await serve(t, echo);
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  connection.stream(METHOD);
+  for (let pings = 0; pings < 3; pings++) {
+    t.mock.timers.tick(6000);
+    assert.deepEqual((await call()).response, ONE);
+  }
 });
