@@ -28,9 +28,18 @@ export function checkDataKey(key: string): void {
   }
 }
 
-/** Returns the key below which a lock's entries lie. Slashes are escaped, so that no queue lies inside another one. */
+/**
+ * The characters of a name that are percent-encoded. Slashes are, so that no queue lies inside another one. The others are those
+ * that ZooKeeper does not allow in a path, and the dot with which `.` and `..` begin.
+ */
+// oxlint-disable-next-line no-control-regex -- The expression matches these characters.
+const ESCAPED = /^\.|[%/\0-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]+/g;
+
+/** Returns the key below which a lock's entries lie. */
 export function queueKey(name: string): string {
-  return LOCKS + name.replaceAll("%", "%25").replaceAll("/", "%2F");
+  return (
+    LOCKS + name.replaceAll(ESCAPED, (text) => Buffer.from(text).toString("hex").toUpperCase().replaceAll(/../g, "%$&"))
+  );
 }
 
 /** Returns the prefix of the entries of one lock, or of all locks whose names have a prefix. */
@@ -40,7 +49,9 @@ export function entriesPrefix(names: Keys): string {
 
 /** Returns the name of the lock to which an entry's key belongs. */
 export function lockNameOf(key: string): string {
-  return key.slice(LOCKS.length, key.lastIndexOf("/")).replaceAll("%2F", "/").replaceAll("%25", "%");
+  return key
+    .slice(LOCKS.length, key.lastIndexOf("/"))
+    .replaceAll(/(?:%[\dA-F]{2})+/g, (text) => Buffer.from(text.replaceAll("%", ""), "hex").toString());
 }
 
 /** Returns the beginning of an entry's name, which tells other clients how to treat the entry. */

@@ -40,7 +40,7 @@ export class LockLeases {
     const kind = `${ttlSeconds}+${graceSeconds}`;
     let lease = this.current.get(kind);
     // A lease whose renewal is long overdue, as after a pause of the process, might end right after the lock was granted.
-    if (lease === undefined || !lease.session.isCertain || lease.session.validity.leftMs < (1000 * ttlSeconds) / 3) {
+    if (lease === undefined || !lease.session.isCertain || lease.session.validity.leftMs < (1000 * ttlSeconds) / 2) {
       if (!this.opening.has(kind)) {
         // The lease outlasts this call, so its timers must not keep the caller's async context.
         const opening = detached(() => openSession(this.endpoints, ttlSeconds, graceSeconds, { onFailure }));

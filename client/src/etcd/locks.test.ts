@@ -10,6 +10,7 @@ import { until } from "@quorate/testkit/wait";
 
 import type { Lock } from "../index.ts";
 import { startNode, startProxy } from "../suites/servers.fixture.ts";
+import { Validity } from "../validity.ts";
 
 const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
 
@@ -24,6 +25,23 @@ function recordCalls(t: TestContext): () => readonly string[] {
   };
 }
 
+/** Runs `between` once, when the answer to the next call of a method has arrived, but before the client gets it. */
+function afterNext(t: TestContext, method: string, between: () => Promise<unknown>): void {
+  const { unary } = GrpcConnection.prototype; // oxlint-disable-line typescript/unbound-method
+  let isDone = false;
+  t.mock.method(
+    GrpcConnection.prototype,
+    "unary",
+    async function (this: GrpcConnection, ...call: Parameters<typeof unary>) {
+      const isNext = !isDone && call[0].path.endsWith(`/${method}`);
+      isDone ||= isNext;
+      const answer = await unary.apply(this, call);
+      if (isNext) await between();
+      return answer;
+    },
+  );
+}
+
 test("free locks cost two requests, however many are taken in one turn of the event loop", async (t) => {
   const q = (await startNode(t)).client();
   const calls = recordCalls(t);
@@ -31,6 +49,9 @@ test("free locks cost two requests, however many are taken in one turn of the ev
   assert.deepEqual(calls(), ["LeaseGrant", "Txn", "Txn"]);
   await Promise.all(numbers(50).map((n) => q.lock(`order-${n}`, () => {}, { ttlMs: 3000, lockDelayMs: 1000 })));
   assert.deepEqual(calls(), ["Txn", "Txn"]);
+  // More than that would exceed the servers' limit of operations, and would be sent again one by one.
+  await Promise.all(numbers(100).map((n) => q.lock(`order-${n}`, () => {}, { ttlMs: 3000, lockDelayMs: 1000 })));
+  assert.ok(calls().length <= 4);
 });
 
 test("a lease lasts for the TTL and the lock-delay, each rounded up to seconds", async (t) => {
@@ -135,4 +156,66 @@ test("a holder notices a break that happens while its connection is down", async
     await once(signal, "abort");
   };
   await assert.rejects(proxy.client.lock("orders", work, { ttlMs: 600_000 }), { code: "lost" });
+});
+
+test("a waiter gets a lock that is released while its read of the queue is under way", async (t) => {
+  const q = (await startNode(t)).client();
+  let release!: () => void;
+  const holding = q.lock("jobs", () => new Promise<void>((resolve) => (release = resolve)));
+  // Two more round trips give the watch time to report the release.
+  afterNext(t, "Range", () => (release(), holding.then(() => q.put("a", "1")).then(() => q.put("a", "2"))));
+  assert.equal(await q.lock("jobs", () => "held", { timeoutMs: 20_000 }), "held");
+});
+
+test("breaking a lock spares a holder that has taken it after the holders were read", async (t) => {
+  const { client } = await startNode(t);
+  const [q, operator] = [client(), client()];
+  let breaking!: Promise<number>;
+  let onHeld!: () => void;
+  await q.lock(
+    "jobs",
+    () =>
+      new Promise<void>((release) => {
+        afterNext(t, "Range", () => new Promise<void>((resolve) => ((onHeld = resolve), release())));
+        breaking = operator.breakLock("jobs");
+      }),
+  );
+  assert.equal(await q.lock("jobs", () => (onHeld(), breaking)), 0);
+});
+
+test("a lease whose renewal is overdue takes no new lock", async (t) => {
+  const q = (await startNode(t)).client();
+  await q.lock("jobs", () => {});
+  const calls = recordCalls(t);
+  t.mock.getter(Validity.prototype, "leftMs", () => 4000);
+  await q.lock("jobs", () => {});
+  assert.ok(calls().includes("LeaseGrant"));
+});
+
+test("the search for forgotten entries spares a key that a new call has taken meanwhile", async (t) => {
+  const q = (await startNode(t)).client();
+  const { unary } = GrpcConnection.prototype; // oxlint-disable-line typescript/unbound-method
+  let [onListed, onSwept, deliver]: (() => void)[] = [];
+  let isListed = false;
+  // The search lists the first call's key, and sees the answer only after the release. Its deletion then arrives after the second call.
+  const first = q.lock("jobs", () => new Promise<void>((resolve) => (onListed = resolve)));
+  const deleting = new Promise<void>((onDeleting) => {
+    t.mock.method(
+      GrpcConnection.prototype,
+      "unary",
+      async function (this: GrpcConnection, ...call: Parameters<typeof unary>) {
+        const isDeletion = JSON.stringify(call[1]).includes('"before"');
+        if (isDeletion) await new Promise<void>((resolve) => ((deliver = resolve), onDeleting()));
+        const answer = await unary.apply(this, call);
+        if (isDeletion) onSwept!();
+        if (call[0].path.endsWith("/LeaseTimeToLive") && !isListed) await ((isListed = true), onListed!(), first);
+        return answer;
+      },
+    );
+  });
+  await deleting;
+  await q.lock("jobs", async ({ put }) => {
+    await new Promise<void>((resolve) => ((onSwept = resolve), deliver!()));
+    await put("still", "held");
+  });
 });

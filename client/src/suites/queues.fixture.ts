@@ -31,6 +31,13 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     await tryAll(["rooms/daily", "rooms", "rooms/", "rooms%2Fdaily", "rooms/daily/7", "/rooms", "rooms2"]);
   },
 
+  async "any text is a lock's name"({ client }) {
+    const q = client();
+    for (const name of [".", "..", "any\n%41", "any/🔒"]) {
+      assert.equal(await q.lock(name, async () => (await q.locks({ prefix: name.slice(0, 1) }))[0]?.name), name);
+    }
+  },
+
   async "the locks' keys cannot be written, and no deletion by prefix removes them"({ client }) {
     const q = client();
     await q.delete({ prefix: "" });

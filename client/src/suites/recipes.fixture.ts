@@ -210,6 +210,20 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.match(logger.lines.join("\n"), /^warn: the job hanging is overdue.*\nerror: .*maxRunMs of 100 ms[^\n]*$/);
   },
 
+  async "a run that has reached its maxRunMs keeps its lock for the lock-delay"({ client }) {
+    const q = client({ logger: new RecordingLogger() });
+    const stop = new AbortController();
+    let holders: number | undefined;
+    const work = async ({ signal }: Run): Promise<void> => {
+      await once(signal, "abort");
+      await pause(100);
+      holders = (await q.locks("slow"))[0]?.holders.length;
+      stop.abort();
+    };
+    await q.every("slow", ONE_PERIOD_MS, work, { maxRunMs: 10, lockDelayMs: 10_000, signal: stop.signal });
+    assert.equal(holders, 1);
+  },
+
   async "a job accepts the record of a later release"({ client }) {
     const q = client();
     await q.put("later.schedule/last-run", '{ "host": "web-1", "state": "ended", "missed": 0, "due": 1000 }');
