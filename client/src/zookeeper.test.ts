@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
-import { ClientConnection, read } from "@quorate/zookeeper/client";
+import { ClientConnection, multi, read } from "@quorate/zookeeper/client";
 
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
@@ -36,4 +36,36 @@ test("many calls of one client share their reads of a queue", async (t) => {
   open();
   await Promise.all(calls);
   assert.ok(lists() < 450, `${lists()} reads in all`);
+});
+
+test("shared calls of tryLock do not make each other try again", async (t) => {
+  const q = (await startZooKeeperNode(t)).client();
+  await q.lock(
+    "catalogue",
+    async () => {
+      const { mock } = t.mock.method(ClientConnection.prototype, "request");
+      const tries = await Promise.all(
+        Array.from({ length: 30 }, () => q.tryLock("catalogue", () => {}, { shared: true })),
+      );
+      assert.ok(tries.every(({ isAcquired }) => isAcquired));
+      assert.equal(mock.calls.filter((call) => call.arguments[0].op === multi().op).length, 30);
+    },
+    { shared: true },
+  );
+});
+
+test("a waiter whose node is deleted learns that it has lost its place", async (t) => {
+  const q = (await startZooKeeperNode(t)).client();
+  const { waiter } = await q.lock("jobs", async () => {
+    const refusal = assert.rejects(
+      q.lock("jobs", () => assert.fail("it has no place")),
+      { code: "lost" },
+    );
+    const { key } = await until(
+      async () => (await q.list({ prefix: "__quorate/locks/v1/jobs/" })).toSorted((a, b) => a.revision - b.revision)[1],
+    );
+    await q.delete(key);
+    return { waiter: refusal };
+  });
+  await waiter;
 });

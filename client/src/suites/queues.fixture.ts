@@ -126,6 +126,42 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     assert.deepEqual(order, ["writer", "reader", "reader"]);
   },
 
+  async "a waiter gets the permit of whichever holder leaves"({ client }) {
+    const [q, other] = [client(), client()];
+    const ends: (() => void)[] = [];
+    const calls = numbers(3).map(() =>
+      q.semaphore("any-permit", 3, () => new Promise<void>((resolve) => ends.push(resolve))),
+    );
+    await until(() => ends.length === 3);
+    const waiter = other.semaphore("any-permit", 3, () => {}, { timeoutMs: 20_000 });
+    await until(async () => (await other.locks("any-permit"))[0]?.waiting === 1);
+    ends[1]!();
+    await waiter;
+    for (const end of ends) end();
+    await Promise.all(calls);
+  },
+
+  async "the readers of all clients begin when the writer before them gives up"({ client }) {
+    const [holder, q, other] = [client(), client(), client()];
+    const stop = new AbortController();
+    let readers = 0;
+    const read = (): Promise<unknown> => (readers++, until("both readers hold the lock", () => readers === 2));
+    const work = async (): Promise<void> => {
+      const calls: Promise<unknown>[] = [];
+      for (const join of [
+        () => assert.rejects(q.lock("index", () => {}, { signal: stop.signal })),
+        () => q.lock("index", read, { shared: true }),
+        () => other.lock("index", read, { shared: true }),
+      ]) {
+        calls.push(join());
+        await until(async () => (await holder.locks("index"))[0]?.waiting === calls.length);
+      }
+      stop.abort();
+      await Promise.all(calls);
+    };
+    await holder.lock("index", work, { shared: true });
+  },
+
   async "breaking one lock leaves the client's other locks and waiting calls alone"({ client }) {
     const [q, operator] = [client(), client()];
     for (const options of [{}, { lockDelayMs: 5000 }]) {

@@ -97,8 +97,9 @@ export class OwnEntry {
         if (!holdersIn([...queueIn(directory, found), own]).includes(own)) return undefined;
         hasDirectory = !isMissing(found);
         // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the next one. It
-        // needs the directory's `Stat`, which follows the children in the reply.
-        if (hasDirectory) operations.push(check(start + nextSequence(readStat(found.body))));
+        // needs the directory's `Stat`, which follows the children in the reply. A shared call does without it, because other
+        // readers would keep making it fail. If it races with a writer, it leaves the queue again at once.
+        if (hasDirectory && !request.isShared) operations.push(check(start + nextSequence(readStat(found.body))));
       }
       if (!hasDirectory) operations.unshift(create(directory, { data: null, flags: CONTAINER }));
       this.mayExist = true;
