@@ -121,16 +121,20 @@ export class Calls {
    * before now.
    * @param need - The permission that the call needs, or undefined if it needs none.
    * @param isLocked - Whether the read has to wait for a prepared transaction.
+   * @param bytes - The size of the request, if it can be large. It counts towards the limit for waiting calls.
    */
   whenReadable(
     call: ServerCall,
     need: Need | undefined,
     onReadable: () => void,
     isLocked: () => boolean = () => false,
+    bytes: number = 0,
     waitedMs: number = 0,
   ): void {
     if (this.room.mustWait(true)) {
-      return this.room.hold(call, true, 0, () => this.whenReadable(call, need, onReadable, isLocked, waitedMs));
+      return this.room.hold(call, true, bytes, () =>
+        this.whenReadable(call, need, onReadable, isLocked, bytes, waitedMs),
+      );
     }
     const beganMs = this.clock.now();
     this.group.read("linearizable", (outcome) => {
@@ -139,7 +143,7 @@ export class Calls {
       if (call.done) return;
       if (outcome.type !== "done") return finish(call, outcome);
       if (!isLocked()) return this.readNow(call, need, onReadable);
-      afterLock(call, waitedMs, (ms) => this.whenReadable(call, need, onReadable, isLocked, ms));
+      afterLock(call, waitedMs, (ms) => this.whenReadable(call, need, onReadable, isLocked, bytes, ms));
     });
   }
 
