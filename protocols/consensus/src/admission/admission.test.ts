@@ -21,7 +21,9 @@ const N4 = "n4#000001dddddd";
 const N5 = "n5#000001eeeeee";
 /** Says that its sender has seen a start of n1's disk that this disk has never made. */
 const ACCUSING: Partial<Report> = {
-  sightings: [{ diskId: "n1", state: { directory: "disk-n1", starts: 9, start: "elsewhere", position: 0 } }],
+  sightings: [
+    { diskId: "n1", state: { directory: "disk-n1", starts: 9, start: "elsewhere", startedMs: 0, position: 0 } },
+  ],
 };
 
 function idIn({ charter }: Standing): string {
@@ -324,11 +326,11 @@ test("an empty disk joins no cluster that it knows to be replaced", () => {
   assert.equal(node.standing.charter, undefined);
 });
 
-test("a disk is set aside for a successor only if that has served, and answers at a member's address", () => {
+test("a disk is set aside for a successor only if that has a leader, and answers at a member's address", () => {
   const successor = { charter: { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: ["cluster-1"] } } };
   const node = new TestNode(pageOf("n1"));
   node.hear(reportOf(N4, successor));
-  node.hear(reportOf("n2", { ...successor, hasServed: false }));
+  node.hear(reportOf("n2", { ...successor, hasLeader: false }));
   assert.equal(node.standing.verdict, undefined);
   node.hear(reportOf("n2", successor));
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
@@ -456,4 +458,27 @@ test("a cluster without groups takes its members from the settings, and each has
   start(["n3", "n4"], all);
   assert.deepEqual([openAt("n3"), openAt("n4")], [[], []]);
   assert.deepEqual([standings.get("n3")!.verdict?.type, standings.get("n4")!.verdict?.type], ["lostDisk", "outdated"]);
+});
+
+test("an old cluster's member does not stop a new cluster with other founders on the same machines", () => {
+  for (const [founders, verdict] of [
+    [FOUNDERS, "contested"],
+    [["n1", "n2", "n4"], undefined],
+  ] as const) {
+    const node = new TestNode(pageOf("n1", { charter: { ...charterAt(2), founders } }));
+    node.hear(reportOf("n3"));
+    assert.equal(node.standing.verdict?.type, verdict);
+  }
+});
+
+test("a wiped machine joins its former cluster only if its settings do not describe another one", () => {
+  for (const [founders, id] of [
+    [["n1", "n4", "n5"], ""],
+    [["n1", "n2", "n4"], charterAt(1).id],
+    [[], charterAt(1).id],
+  ] as const) {
+    const node = new TestNode(undefined, { founders, contacts: contactsOf(["n1", "n2", ...founders.slice(1)]) });
+    node.hear(reportOf("n2"));
+    assert.equal(idIn(node.standing), id);
+  }
 });

@@ -110,24 +110,25 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   onStart(ctx: Ctx): void {
-    const { run, seed, position, isDamaged } = this.config;
+    const { run, seed, position, isDamaged, wallMs } = this.config;
     const stored = this.page as Page | undefined;
     this.page = stored ?? {
       name: ctx.self,
       seed,
-      disk: { directory: randomId(ctx), starts: 1, start: run, position },
+      disk: { directory: randomId(ctx), starts: 1, start: run, startedMs: wallMs, position },
       earlier: [],
       view: [],
       charter: undefined,
       diskId: "",
       hasServed: false,
+      ledRunMs: 0,
       rosters: [],
       sightings: [],
       isEntered: false,
       ban: undefined,
     };
     // A damaged log has no position. Its start is left out, so that the disk is as good as before if it is repaired.
-    if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position));
+    if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position, wallMs));
     this.epochMs = this.config.wallMs - ctx.now;
     ctx.setTimer("tick", TICK_MS);
     ctx.setTimer("retry", RETRY_MS);
@@ -146,7 +147,7 @@ export class Admission implements Process<AdmissionVocabulary> {
         this.hosted = request.groups;
         this.contacts = request.contacts;
         // This cannot wait for `onIdle`, because the leader may be gone by then, or the node may stop.
-        if (this.hasLeader) this.change({ hasServed: true });
+        if (this.hasLeader) this.change({ hasServed: true, ledRunMs: this.page.disk.startedMs });
         break;
       case "init":
         this.isToldToFound = true;
@@ -234,7 +235,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (this.page.charter === undefined) this.join();
     if (this.page.charter === undefined) this.found(ctx);
     if (this.page.charter !== undefined) this.yieldToOlder(this.page.charter);
-    if (this.page.charter !== undefined) this.yieldToSuccessor(ctx, this.page.charter);
+    if (this.page.charter !== undefined) this.yieldToSuccessor(ctx);
     const { charter } = this.page;
     if (charter !== undefined) {
       this.noticeLostData();
@@ -344,8 +345,11 @@ export class Admission implements Process<AdmissionVocabulary> {
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
       const yields = !includesMember(removed, report.name) && isSecond(own, charter, this.page.hasServed);
-      if (this.page.isEntered) return yields;
-      return fitsFirstState(this.config, charter) && (yields || outranks(charter, own));
+      // An accident repeats the first cluster's settings. With other founders, the operator has reused a machine for a new cluster.
+      if (this.page.isEntered) return yields && isSame(own.founders, charter.founders);
+      return (
+        fitsFirstState(this.config, charter) && !this.wouldFoundAnother(report) && (yields || outranks(charter, own))
+      );
     });
     if (rival === undefined || this.page.ban !== undefined) return;
     // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
@@ -362,14 +366,18 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
-  protected yieldToSuccessor(ctx: Ctx, { id }: Charter): void {
+  protected yieldToSuccessor(ctx: Ctx): void {
     for (const report of this.reports) {
-      if (!report.origin.replaces.includes(id) || !this.peers.get(report.name)!.isMember(ctx.now)) continue;
+      if (!this.isFromSuccessor(report, ctx.now)) continue;
       const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
       if (!isAwaited) this.finding = { type: "recovered", peer: report.name };
-      // The successor awaits this member's next disk. Keep the data until it has served, and really reaches this node.
-      else if (report.hasServed && report.answers === "" && this.page.isEntered) this.finding = { type: "replaced" };
+      // The successor awaits this member's next disk. Keep the data until it has a leader to enter that, and really reaches this node.
+      else if (report.hasLeader && report.answers === "" && this.page.isEntered) this.finding = { type: "replaced" };
     }
+  }
+
+  protected isFromSuccessor({ name, origin }: Report, now: number): boolean {
+    return origin.replaces.includes(this.page.charter?.id ?? "") && this.peers.get(name)?.isMember(now) === true;
   }
 
   /** Abstains for good if a member has seen a later state of this disk (admission-A5). */
@@ -478,6 +486,8 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Decides whom the transport should reach, and whose messages the groups may receive. */
   private updatePeers(ctx: Ctx): void {
     const { configurations, fellows } = this;
+    // A cluster that was replaced must not serve while it waits for its successor to have a leader.
+    const isAside = this.abstains || this.reports.some((report) => this.isFromSuccessor(report, ctx.now));
     const reported = fellows.flatMap(({ contacts }) => contacts);
     const listed = reported.filter(({ name }) => idsIn(configurations, name).length > 0);
     for (const { name } of [...this.contacts, ...listed]) {
@@ -490,7 +500,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       peer.latestAddress = addressIn(configurations, name);
       if (this.isMember(name, configurations)) peer.memberAt = ctx.now;
       if (!peer.isMember(ctx.now) && !peer.isKnocking(ctx.now)) this.peers.delete(name);
-      else if (!peer.isMember(ctx.now) || this.abstains) peer.close();
+      else if (!peer.isMember(ctx.now) || isAside) peer.close();
       else if (peer.report !== undefined) this.accept(peer, peer.report, fellows.includes(peer.report));
     }
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
@@ -582,7 +592,19 @@ export class Admission implements Process<AdmissionVocabulary> {
       return !this.isListed(report.diskId) && this.isAtFormerAddress(report) ? "formerAddress" : undefined;
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
-    return this.hasSameAddresses(report) ? objectionToOrigin(this.config, this.page, report) : "otherAddresses";
+    if (!this.hasSameAddresses(report) || this.wouldFoundAnother(report)) return "otherAddresses";
+    return objectionToOrigin(this.config, this.page, report);
+  }
+
+  /**
+   * Whether this node's settings describe a new cluster that has no other member in common with the node's that reports. The machine
+   * was then wiped for another use, although its former cluster still lists it.
+   */
+  protected wouldFoundAnother({ charter, contacts }: Report): boolean {
+    const { founders } = this.config;
+    if (charter === undefined || !founders.includes(this.page.name) || isSame(charter.founders, founders)) return false;
+    // The first member of a grown cluster often still lists only itself.
+    return founders.length > 1 && !contacts.some(({ name }) => name !== this.page.name && founders.includes(name));
   }
 
   /**
@@ -659,14 +681,25 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   private get news(): News {
-    const { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings } = this.page;
-    const { abstains, contacts, entrants, origin } = this;
+    const { name, seed, disk, earlier, view, charter, diskId, hasServed, ledRunMs, rosters, sightings } = this.page;
+    const { abstains, hasLeader, contacts, entrants, origin } = this;
     const { run, founders, address = "", isDamaged } = this.config;
-    const isStranded = !isDamaged && (abstains ? this.page.ban?.type === "outdated" : !this.hasLeader);
+    const isStranded = !isDamaged && (abstains ? this.page.ban?.type === "outdated" : !hasLeader);
     const end = isStranded ? endOf(this.hosted!) : undefined;
     const vote = this.wanted === this.roll?.id ? this.wanted : "";
-    const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, rosters, sightings };
-    return Object.assign(knowledge, { run, abstains, founders, origin, end, vote, address, contacts, entrants });
+    const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, ledRunMs, rosters, sightings };
+    return Object.assign(knowledge, {
+      run,
+      abstains,
+      hasLeader,
+      founders,
+      origin,
+      end,
+      vote,
+      address,
+      contacts,
+      entrants,
+    });
   }
 
   private standing(ctx: Ctx): Standing {

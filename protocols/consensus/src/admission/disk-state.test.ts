@@ -3,12 +3,12 @@ import { test } from "node:test";
 
 import { type DiskState, hasLostData, type Lineage, restarted } from "./disk-state.ts";
 
-const seen: DiskState = { directory: "d", starts: 3, start: "c", position: 70 };
+const seen: DiskState = { directory: "d", starts: 3, start: "c", startedMs: 0, position: 70 };
 
 /** Starts a disk again several times. Its first new start finds the log at `position`, and each run writes 100 records. */
 function after(disk: DiskState, position: number, times: number): Lineage {
   let lineage: Lineage = { disk, earlier: [] };
-  for (let i = 0; i < times; i++) lineage = restarted(lineage, `run ${i}`, position + 100 * i);
+  for (let i = 0; i < times; i++) lineage = restarted(lineage, `run ${i}`, position + 100 * i, 0);
   return lineage;
 }
 

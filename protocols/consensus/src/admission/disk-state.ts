@@ -12,6 +12,8 @@ export interface DiskState {
   readonly starts: number;
   /** The random id of the latest start. It tells apart two copies that have started equally often. */
   readonly start: string;
+  /** The time of day of the latest start, in milliseconds. It rises with each start, even if the clock was set back. */
+  readonly startedMs: number;
   /** The position of the last durable record in the disk's log. It never decreases. */
   readonly position: number;
 }
@@ -20,6 +22,7 @@ export const diskStateCodec: Codec<DiskState> = struct<DiskState>({
   directory: text,
   starts: uint,
   start: text,
+  startedMs: uint,
   position: uint,
 });
 
@@ -39,9 +42,10 @@ export const lineageFields: Fields<Lineage> = {
 };
 
 /** Returns a disk's lineage after one more start, which has the id `start` and finds the log at `position`. */
-export function restarted({ disk, earlier }: Lineage, start: string, position: number): Lineage {
+export function restarted({ disk, earlier }: Lineage, start: string, position: number, wallMs: number): Lineage {
+  const startedMs = Math.max(wallMs, disk.startedMs + 1);
   return {
-    disk: { directory: disk.directory, starts: disk.starts + 1, start, position },
+    disk: { directory: disk.directory, starts: disk.starts + 1, start, startedMs, position },
     earlier: [{ start: disk.start, position }, ...earlier].slice(0, REMEMBERED_RUNS),
   };
 }

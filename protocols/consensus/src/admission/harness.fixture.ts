@@ -45,7 +45,7 @@ export function rostersOf(
 /** Returns the page of a disk in a cluster of the {@link FOUNDERS} that has been at work. */
 export function pageOf(diskId: NodeId, changes: Partial<Page> = {}): Page {
   const name = nameOf(diskId);
-  const disk = { directory: `disk-${diskId}`, starts: 1, start: `run-${diskId}`, position: 0 };
+  const disk = { directory: `disk-${diskId}`, starts: 1, start: `run-${diskId}`, startedMs: 0, position: 0 };
   const cluster = { charter: charterAt(1), hasServed: true, rosters: rostersOf(FOUNDERS, 0), sightings: [] };
   return {
     name,
@@ -54,6 +54,7 @@ export function pageOf(diskId: NodeId, changes: Partial<Page> = {}): Page {
     earlier: [],
     view: [],
     diskId,
+    ledRunMs: 0,
     isEntered: true,
     ban: undefined,
     ...cluster,
@@ -79,6 +80,7 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
     ...knowledge,
     ...envelope,
     abstains: false,
+    hasLeader: true,
     origin: changes.charter?.origin ?? NO_ORIGIN,
     end: undefined,
     vote: "",

@@ -21,10 +21,11 @@ import { isQuorum, members } from "../membership/quorum.ts";
 import { isVacancy, nameOf, nextId, tagOf } from "./disk-ids.ts";
 import { idOf } from "./founding.ts";
 import { configurationsOf, firstRoster, mergedRosters, presentMembers } from "./rosters.ts";
-import type { GroupView, LogEnd, Page, Report } from "./vocabulary.ts";
+import { hasForked } from "./sightings.ts";
+import type { GroupView, Knowledge, LogEnd, Page, Report } from "./vocabulary.ts";
 
 /** What a node reports about its part in a resumption. */
-export type Attendee = Pick<Report, "diskId" | "run" | "abstains" | "end" | "rosters">;
+export type Attendee = Knowledge & Pick<Report, "run" | "abstains" | "end">;
 
 export interface Roll {
   /** Is the same on two nodes only if they see the same runs with the same logs. */
@@ -36,7 +37,7 @@ export interface Roll {
 }
 
 /**
- * Returns the roll, if every voter is present and those that abstain leave no majority.
+ * Returns the roll, if every voter is present, those that abstain leave no majority, and all logs belong to one history.
  * @param nodes - This node, and the nodes of its cluster that it finds at the members' addresses.
  */
 export function rollOf({ charter }: Page, groups: readonly number[], nodes: readonly Attendee[]): Roll | undefined {
@@ -51,6 +52,8 @@ export function rollOf({ charter }: Page, groups: readonly number[], nodes: read
   const voters = ids.flatMap((id) => nodes.find(({ diskId, end }) => diskId === id && end !== undefined) ?? []);
   const takesPart = (id: NodeId): boolean => voters.some(({ diskId, abstains }) => diskId === id && !abstains);
   if (voters.length < ids.length || configurations.every((each) => isQuorum(each, takesPart))) return undefined;
+  // After a fork, either log would drop writes that the other has acknowledged. Only an operator can choose between them.
+  if (voters.some((subject) => voters.some((witness) => hasForked(subject, witness)))) return undefined;
   const [heir] = voters.toSorted((a, b) => b.end!.term - a.end!.term || b.end!.index - a.end!.index);
   const id = idOf(voters.map(({ run, end }) => [run, end]));
   return { id, voters: ids, heir: heir!.diskId, configuration: presentMembers(configurations) };

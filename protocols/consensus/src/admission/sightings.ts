@@ -9,6 +9,15 @@ export function isOutdated(subject: Knowledge, witness: Knowledge): boolean {
   return sighting !== undefined && hasLostData(subject, sighting.state);
 }
 
+/**
+ * Whether an outdated disk has been at work since it was put back, as a majority of them can be until a witness returns. It then
+ * holds writes that the witness lacks, and the reverse. A disk that was merely rolled back has no run after the one that the witness saw.
+ */
+export function hasForked(subject: Knowledge, witness: Knowledge): boolean {
+  const sighting = witness.sightings.find(({ diskId }) => diskId === subject.diskId);
+  return sighting !== undefined && hasLostData(subject, sighting.state) && subject.ledRunMs > sighting.state.startedMs;
+}
+
 /** Records the start of a disk that a report comes from, unless that start is known. */
 export function withSighting(sightings: readonly Sighting[], { diskId, disk }: Report): readonly Sighting[] {
   if (sightings.some((each) => each.diskId === diskId && each.state.start === disk.start)) return sightings;

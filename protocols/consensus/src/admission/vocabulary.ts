@@ -58,7 +58,7 @@ export interface AdmissionConfig {
   readonly isDamaged: boolean;
   /** The position of the last durable record in the disk's log. */
   readonly position: number;
-  /** The time of day at the start, in milliseconds. It only decides which of two clusters is the older one. */
+  /** The time of day at the start, in milliseconds. It tells which of two clusters, or of two starts of a disk, is the older one. */
   readonly wallMs: number;
 }
 
@@ -120,6 +120,8 @@ export interface Knowledge extends Lineage {
   readonly diskId: NodeId;
   /** Whether this disk has seen its cluster at work. */
   readonly hasServed: boolean;
+  /** The `startedMs` of the last run in which this disk had a leader, or 0. */
+  readonly ledRunMs: number;
   /** Sorted by group. */
   readonly rosters: readonly Roster[];
   readonly sightings: readonly Sighting[];
@@ -157,6 +159,8 @@ export interface Report extends Knowledge {
   readonly accepts: string;
   /** Whether the sender's disk is outdated or damaged, and takes no part. */
   readonly abstains: boolean;
+  /** Whether one of the sender's groups has a leader. */
+  readonly hasLeader: boolean;
   readonly founders: readonly NodeId[];
   /** The origin in the sender's charter, or else the one with which it would found a cluster. */
   readonly origin: Origin;

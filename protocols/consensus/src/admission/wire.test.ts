@@ -31,7 +31,7 @@ const configuration = plain<Configuration>({
 });
 const origin = plain<Origin>({ state: text, replaces: few(text), terms: text });
 const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
-const state = plain({ directory: text, starts: number, start: text, position: number });
+const state = plain({ directory: text, starts: number, start: text, startedMs: number, position: number });
 const knowledge = {
   name,
   seed: text,
@@ -43,6 +43,7 @@ const knowledge = {
   ),
   diskId: id,
   hasServed: flag,
+  ledRunMs: number,
   rosters: few(plain<Roster>({ group: number, initial: configuration, configuration, index: number, isCertain: flag })),
   sightings: few(plain({ diskId: id, state })),
 };
@@ -56,6 +57,7 @@ const reported = {
   answers: text,
   accepts: text,
   abstains: flag,
+  hasLeader: flag,
   founders: few(name),
   origin,
   end: optional(plain({ term: number, index: number })),

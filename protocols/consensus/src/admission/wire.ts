@@ -18,6 +18,7 @@ const knowledgeFields: Fields<Knowledge> = {
   charter: option(struct<Charter>({ id: text, founders: names, disks: founders, origin, resumedMs: option(uint) })),
   diskId: text,
   hasServed: bool,
+  ledRunMs: uint,
   rosters: list(
     struct<Roster>({
       group: uint,
@@ -49,6 +50,7 @@ export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMes
       answers: text,
       accepts: text,
       abstains: bool,
+      hasLeader: bool,
       founders: names,
       origin,
       end: option(struct({ term: uint, index: uint })),

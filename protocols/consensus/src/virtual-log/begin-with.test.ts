@@ -36,3 +36,29 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     }
   });
 }
+
+for (const engine of ["raft", "paxos", "zab"] as const) {
+  test(`a log on ${engine} that resumes with another voter goes on after its last entry`, () => {
+    let resumed: readonly number[] = [];
+    const simulation = new Simulation<VirtualLogVocabulary, VirtualLog>({
+      seed: 1,
+      nodes: ["a"],
+      create: () => virtualLog(engine, { voters: ["a"] }, {}),
+      observer: {
+        started(_node, log) {
+          if (log.knownIndex + log.survivingEntries().length === 0) return;
+          const kept = log.survivingEntries().length;
+          log.beginWith({ voters: ["heir"] }, undefined, true);
+          resumed = [kept + 1, log.configurationIndex];
+        },
+      },
+    });
+    simulation.runFor(5000);
+    simulation.request("a", { type: "propose", data: Uint8Array.of(1) });
+    simulation.runFor(1000);
+    simulation.crash("a");
+    simulation.start("a");
+    assert.ok(resumed[0]! > 1);
+    assert.equal(resumed[1], resumed[0]);
+  });
+}
