@@ -210,6 +210,8 @@ class ResumesWithoutVoter extends Admission {
   protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
     const absent = this.voters.filter((id) => !nodes.some(({ diskId }) => diskId === id));
     const imagined = absent.map((diskId) => ({
+      ...this.page,
+      sightings: [],
       diskId,
       run: "",
       abstains: true,
