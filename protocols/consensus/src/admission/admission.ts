@@ -17,6 +17,7 @@ import { initialConfiguration } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
 import { restarted } from "./disk-state.ts";
+import { emptyPage, wouldFoundAnother } from "./empty-disk.ts";
 import { charterOf, fitsFirstState, hasDisk, isSecond, mergedView, objectionToOrigin, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
 import { type News, Peers } from "./peers.ts";
@@ -110,23 +111,9 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   onStart(ctx: Ctx): void {
-    const { run, seed, position, isDamaged, wallMs } = this.config;
+    const { run, position, isDamaged, wallMs } = this.config;
     const stored = this.page as Page | undefined;
-    this.page = stored ?? {
-      name: ctx.self,
-      seed,
-      disk: { directory: randomId(ctx), starts: 1, start: run, startedMs: wallMs, position },
-      earlier: [],
-      view: [],
-      charter: undefined,
-      diskId: "",
-      hasServed: false,
-      ledRunMs: 0,
-      rosters: [],
-      sightings: [],
-      isEntered: false,
-      ban: undefined,
-    };
+    this.page = stored ?? emptyPage(ctx.self, randomId(ctx), this.config);
     // A damaged log has no position. Its start is left out, so that the disk is as good as before if it is repaired.
     if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position, wallMs));
     this.epochMs = this.config.wallMs - ctx.now;
@@ -348,7 +335,9 @@ export class Admission implements Process<AdmissionVocabulary> {
       // An accident repeats the first cluster's settings. With other founders, the operator has reused a machine for a new cluster.
       if (this.page.isEntered) return yields && isSame(own.founders, charter.founders);
       return (
-        fitsFirstState(this.config, charter) && !this.wouldFoundAnother(report) && (yields || outranks(charter, own))
+        fitsFirstState(this.config, charter) &&
+        !wouldFoundAnother(this.config, this.page, report) &&
+        (yields || outranks(charter, own))
       );
     });
     if (rival === undefined || this.page.ban !== undefined) return;
@@ -592,19 +581,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       return !this.isListed(report.diskId) && this.isAtFormerAddress(report) ? "formerAddress" : undefined;
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
-    if (!this.hasSameAddresses(report) || this.wouldFoundAnother(report)) return "otherAddresses";
+    if (!this.hasSameAddresses(report) || wouldFoundAnother(this.config, this.page, report)) return "otherAddresses";
     return objectionToOrigin(this.config, this.page, report);
-  }
-
-  /**
-   * Whether this node's settings describe a new cluster that has no other member in common with the node's that reports. The machine
-   * was then wiped for another use, although its former cluster still lists it.
-   */
-  protected wouldFoundAnother({ charter, contacts }: Report): boolean {
-    const { founders } = this.config;
-    if (charter === undefined || !founders.includes(this.page.name) || isSame(charter.founders, founders)) return false;
-    // The first member of a grown cluster often still lists only itself.
-    return founders.length > 1 && !contacts.some(({ name }) => name !== this.page.name && founders.includes(name));
   }
 
   /**
@@ -681,25 +659,14 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   private get news(): News {
-    const { name, seed, disk, earlier, view, charter, diskId, hasServed, ledRunMs, rosters, sightings } = this.page;
+    const { isEntered: _isEntered, ban, ...knowledge } = this.page;
     const { abstains, hasLeader, contacts, entrants, origin } = this;
     const { run, founders, address = "", isDamaged } = this.config;
-    const isStranded = !isDamaged && (abstains ? this.page.ban?.type === "outdated" : !hasLeader);
+    const isStranded = !isDamaged && (abstains ? ban?.type === "outdated" : !hasLeader);
     const end = isStranded ? endOf(this.hosted!) : undefined;
     const vote = this.wanted === this.roll?.id ? this.wanted : "";
-    const knowledge = { name, seed, disk, earlier, view, charter, diskId, hasServed, ledRunMs, rosters, sightings };
-    return Object.assign(knowledge, {
-      run,
-      abstains,
-      hasLeader,
-      founders,
-      origin,
-      end,
-      vote,
-      address,
-      contacts,
-      entrants,
-    });
+    const own = { run, abstains, hasLeader, founders, origin, end, vote, address, contacts, entrants };
+    return Object.assign(knowledge, own);
   }
 
   private standing(ctx: Ctx): Standing {
