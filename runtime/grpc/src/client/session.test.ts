@@ -9,6 +9,7 @@ import type { TLSSocket } from "node:tls";
 
 import { Authority } from "@quorate/testkit/authority";
 import { until } from "@quorate/testkit/wait";
+import fc from "fast-check";
 
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType } from "../http2/protocol.ts";
@@ -133,6 +134,26 @@ test("a malformed frame ends the connection, and its calls have an unknown outco
     const { connection, call } = await answerWith(t, malformed);
     assert.deepEqual([(await call()).isUnknown, connection.isOpen], [true, false]);
   }
+});
+
+test("whatever frames a server sends, the client throws nothing, and its call ends with the connection", async (t) => {
+  const payload = fc.oneof(
+    fc.uint8Array({ maxLength: 12 }),
+    fc.constantFrom(encodeHeaders([["grpc-status", "0"]]), framed(load.toBytes(ONE))),
+  );
+  const flags = fc.oneof(fc.nat(255), fc.constantFrom(0, flag.endHeaders, flag.endHeaders | flag.endStream));
+  const frames = fc.array(fc.tuple(fc.nat(10), flags, fc.constantFrom(0, 1, 1, 3), payload), { minLength: 1 });
+  const endsTheCall = fc.asyncProperty(frames, async (all) => {
+    const bytes = Buffer.concat(all.map((parts) => frame(...parts)));
+    const server = net.createServer((socket) => {
+      server.close();
+      socket.on("error", () => {}).write(frame(frameType.settings, 0, 0));
+      socket.on("data", (chunk) => chunk.includes(METHOD.path) && socket.end(bytes));
+    });
+    const { call } = await connectTo(t, server);
+    assert.notEqual((await call()).code, Status.deadlineExceeded);
+  });
+  await fc.assert(endsTheCall, { numRuns: 200 });
 });
 
 test("the server has to wait for a slow reader of one stream, while its PINGs and other calls are answered", async (t) => {
