@@ -290,7 +290,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.change({ charter, rosters: mergedRosters([], groups), diskId: name, isEntered: true, view: [] });
   }
 
-  /** Whether a node has a cluster that this disk could join, or data that an empty cluster would pass over. */
+  /** Whether a report shows that founding would be wrong: its sender has a cluster that this disk could join, or restored data. */
   protected forbidsFounding(report: Report): boolean {
     const objection = this.objectionTo(report);
     return objection === undefined ? report.hasServed : objection === "otherState" && this.config.origin.state === "";
@@ -332,7 +332,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
       const yields = !includesMember(removed, report.name) && isSecond(own, charter, this.page.hasServed);
-      // An accident repeats the first cluster's settings. With other founders, the operator has reused a machine for a new cluster.
+      // A cluster that was founded again by accident has the same founders as the first one. If the founders differ, the operator
+      // has reused a machine for a new cluster, which may keep running.
       if (this.page.isEntered) return yields && isSame(own.founders, charter.founders);
       return (
         fitsFirstState(this.config, charter) &&

@@ -1,4 +1,4 @@
-/** What an empty disk begins with, and which cluster it is not meant for (admission-A2). */
+/** The first page of an empty disk, and the check that keeps a reused machine out of its former cluster (admission-A2). */
 
 import type { NodeId } from "@quorate/kernel";
 

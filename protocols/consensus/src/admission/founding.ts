@@ -53,13 +53,13 @@ export function objectionToOrigin(config: AdmissionConfig, page: Page, report: R
   return isAgreed ? undefined : "otherFounders";
 }
 
-/** Returns an id that is the same wherever the facts are. */
+/** Hashes `facts`, so that nodes that know the same facts compute the same id. */
 export function idOf(facts: unknown): string {
   return fingerprint(facts).toString(16).padStart(16, "0");
 }
 
 /**
- * Whether the cluster `a` is no accident beside `b`. An empty cluster may have been founded by mistake, because its founders
+ * Whether the cluster `a` was founded on purpose, although `b` exists. An empty cluster may have been founded by mistake, because its founders
  * did not hear of the one that they had. One that replaces the other, begins with another state, or has resumed
  * later, is meant to exist.
  */

@@ -28,7 +28,7 @@ import type { GroupView, Knowledge, LogEnd, Page, Report } from "./vocabulary.ts
 export type Attendee = Knowledge & Pick<Report, "run" | "abstains" | "end">;
 
 export interface Roll {
-  /** Is the same on two nodes only if they see the same runs with the same logs. */
+  /** A hash of the voters' runs and of the ends of their logs. Two nodes have the same id only if they see the same roll. */
   readonly id: string;
   readonly voters: readonly NodeId[];
   readonly heir: NodeId;

@@ -23,7 +23,7 @@ interface Roll {
 interface Pending extends Roll {
   /** For each member that has answered, whether it can serve clients. */
   readonly answers: Map<NodeId, boolean>;
-  /** The call ends after this many more ticks of the retry timer. The others repeat the question, which may have been lost. */
+  /** The call ends after this many more ticks of the retry timer. Each earlier tick repeats the question, which may have been lost. */
   ticks: number;
 }
 
