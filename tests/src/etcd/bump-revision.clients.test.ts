@@ -134,7 +134,7 @@ test("a member that was restored without the --bump-revision of the others is re
     await cluster.start("n1", "n2");
     cluster.launch("n3");
     await until("n3 reports the refusal", () => {
-      return /n1 was restored from another backup, or with other settings/.test(
+      return /n1 was restored from another backup, .* with the same settings/.test(
         fs.readFileSync(path.join(cluster.directory, "n3.log"), "utf8"),
       );
     });
