@@ -243,6 +243,18 @@ class ResumesOnOwnWord extends Admission {
   }
 }
 
+class IgnoresFork extends Admission {
+  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+    return super.rollAmong(nodes.map((node) => ({ ...node, ledRunMs: 0 })));
+  }
+}
+
+class IgnoresDivergence extends Admission {
+  protected override change(changes: Partial<Page>): void {
+    if (changes.ban?.peer !== this.page.name) super.change(changes);
+  }
+}
+
 class ResumesUnasked extends Admission {
   constructor(config: AdmissionConfig) {
     super({ ...config, resumesUnasked: true });
@@ -494,5 +506,19 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     ["I10"],
     ResumesUnasked,
     { disasters: 2, unasked: 0 },
+  ),
+  planted(
+    "ignores-fork",
+    "the heir is a disk that has served since the restore (admission-A11)",
+    ["I11"],
+    IgnoresFork,
+    { disasters: 4, deedMs: 300 },
+  ),
+  planted(
+    "ignores-divergence",
+    "a disk abstains if its leader contradicts its committed entries (admission-A5)",
+    ["liveness"],
+    IgnoresDivergence,
+    { disasters: 4, deedMs: 300 },
   ),
 ];

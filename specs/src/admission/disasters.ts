@@ -3,11 +3,12 @@
  * survivor, and putting back snapshots of all volumes. In each of them, disks of the old cluster remain and keep running.
  */
 
-import { type EngineName, type Entry, virtualLog } from "@quorate/consensus";
+import type { EngineName, Entry } from "@quorate/consensus";
 import { listedId, NO_ORIGIN } from "@quorate/consensus/admission";
 import { fingerprint, type Random } from "@quorate/kernel";
 import type { RunView } from "@quorate/lab";
 
+import { LateBoot, someDelay } from "./late-boot.ts";
 import type { Machine } from "./machine.ts";
 import { type Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
@@ -31,6 +32,8 @@ export class Disasters {
   readonly rolledBack: Map<Volume, number> = new Map();
   /** Whether the operator has told the cluster to resume since then. */
   hasAsked = false;
+  /** Checks the rest of the run, once {@link bootLate} has put its snapshots back. */
+  lateBoot: LateBoot | undefined;
   private readonly run: RunView<MachineVocabulary, Machine>;
   private readonly truth: Truth;
   private readonly operator: Operator;
@@ -108,10 +111,63 @@ export class Disasters {
     look(LOOKS);
   }
 
+  /** Takes snapshots at any intervals, puts all of them back, and boots the machines in any order. */
+  bootLate(random: Random): void {
+    const { truth, operator, run } = this;
+    if (this.isTakingSnapshots || truth.members.size < 2 || !operator.mayGiveUp) return;
+    this.isTakingSnapshots = true;
+    const snapshots = new Map<Site, Volume>();
+    // A fork needs a majority whose snapshots fit each other, and which boots first. So that is made likely.
+    const { size } = truth.members;
+    const [isForkLikely, offset] = [random.chance(3, 4), random.below(size)];
+    const plan = Array.from(truth.members.values(), (site, i) => {
+      const [takenMs, bootMs] = [someDelay(random), someDelay(random)];
+      if (!isForkLikely) return { site, takenMs, bootMs };
+      const isEarly = (i + offset) % size <= size / 2;
+      return isEarly ? { site, takenMs: 0, bootMs: 0 } : { site, takenMs: 300 + takenMs, bootMs: 1000 + bootMs };
+    });
+    // Elections between the snapshots can give the later ones a higher term than the earlier ones reach after the restore.
+    for (const afterMs of random.chance(1, 3) ? [1, 100, 200] : []) run.after(afterMs, () => this.changeLeader());
+    for (const { site, takenMs } of plan) run.after(takenMs, () => snapshots.set(site, site.volume.copy()));
+    run.after(Math.max(...plan.map(({ takenMs }) => takenMs)) + 1, () => {
+      this.isTakingSnapshots = false;
+      if (!this.mayPutBack(snapshots) || !this.isDetectable([...snapshots.values()])) return;
+      this.lateBoot = new LateBoot(run, truth, this.engine);
+      operator.giveUp();
+      for (const { site, bootMs } of plan) {
+        site.volume = Object.assign(snapshots.get(site)!, { isCopy: false });
+        site.mayMeetFork = true;
+        operator.switchOff(site, bootMs);
+      }
+    });
+  }
+
+  private changeLeader(): void {
+    for (const { address } of this.truth.members.values()) {
+      const { role, configuration, leader } = this.run.process(address)?.host?.logs.get(1) ?? {};
+      const to = role === "leader" ? configuration?.voters.find((id) => id !== leader) : undefined;
+      if (to !== undefined) this.run.request(address, { type: "log", group: 1, request: { type: "transfer", to } });
+    }
+  }
+
+  /**
+   * Whether the members could detect every fork among these snapshots. Raft's and Zab's logs show one unless a term is used twice.
+   * Otherwise it takes a sighting (see "What cannot be detected" in PROTOCOL.md).
+   */
+  private isDetectable(volumes: readonly Volume[]): boolean {
+    const logs = volumes.map((volume) => ({ volume, ...volume.read(this.engine) }));
+    return logs.every((later) =>
+      logs.every(({ volume, term, entries }) => {
+        const needsSighting = later.term > term || (this.engine === "paxos" && later.entries.length > entries.length);
+        return !needsSighting || this.truth.isRefutedBy(volume, later);
+      }),
+    );
+  }
+
   /** Tells the cluster to resume, on some node that says that it could. */
   ask(): void {
     const site = this.truth.sites.find(({ address }) => this.run.process(address)?.host?.standing?.heir !== undefined);
-    if (site === undefined || this.rolledBack.size === 0) return;
+    if (site === undefined || (this.rolledBack.size === 0 && this.lateBoot === undefined)) return;
     this.hasAsked = true;
     this.run.request(site.address, { type: "resume" });
   }
@@ -119,24 +175,10 @@ export class Disasters {
   private putBack(snapshots: ReadonlyMap<Site, Volume>, absent: Site, forMs: number): void {
     const { truth, operator } = this;
     const volumes = [...snapshots.values()];
-    if (volumes.some(({ page }) => page === undefined)) return;
     const isChain = volumes.every((volume, i) =>
       volumes.slice(0, i).every((each) => truth.isRefutedBy(each, { volume })),
     );
-    // The snapshots must be those of the present disks, and agree on who votes.
-    const isOfVoters = volumes.every(({ page }) => {
-      const rosters = page?.charter?.id === truth.first && page.ban === undefined ? page.rosters : [];
-      const hasAll = rosters.every(({ configuration, isCertain }) => {
-        const { voters, learners } = configuration;
-        const isSame = volumes.every((each) => listedId(configuration, each.page!.name) === each.page!.diskId);
-        return isCertain && isSame && voters.length === volumes.length && learners.length === 0;
-      });
-      return rosters.length > 0 && hasAll && rosters.length === truth.committed.size;
-    });
-    const isOfMembers = [...truth.members.values()].every(
-      (site) => snapshots.get(site)?.page?.name === site.settings!.name,
-    );
-    if (!operator.mayGiveUp || !isChain || !isOfVoters || !isOfMembers || truth.members.size < volumes.length) return;
+    if (!isChain || !this.mayPutBack(snapshots)) return;
     // With several groups, no disk need have the latest log of each.
     const committed = truth.committed.size === 1 ? truth.entries.get(1)! : [];
     const kept = committed.slice(0, Math.max(...volumes.map((volume) => this.countHeld(volume, committed))));
@@ -151,12 +193,29 @@ export class Disasters {
     operator.switchOff(absent, forMs);
   }
 
+  /** Whether the snapshots are those of the present disks, and agree on who votes. */
+  private mayPutBack(snapshots: ReadonlyMap<Site, Volume>): boolean {
+    const { truth } = this;
+    const volumes = [...snapshots.values()];
+    if (volumes.some(({ page }) => page === undefined)) return false;
+    const isOfVoters = volumes.every(({ page }) => {
+      const rosters = page?.charter?.id === truth.first && page.ban === undefined ? page.rosters : [];
+      const hasAll = rosters.every(({ configuration, isCertain }) => {
+        const { voters, learners } = configuration;
+        const isSame = volumes.every((each) => listedId(configuration, each.page!.name) === each.page!.diskId);
+        return isCertain && isSame && voters.length === volumes.length && learners.length === 0;
+      });
+      return rosters.length > 0 && hasAll && rosters.length === truth.committed.size;
+    });
+    const isOfMembers = [...truth.members.values()].every(
+      (site) => snapshots.get(site)?.page?.name === site.settings!.name,
+    );
+    return this.operator.mayGiveUp && isOfVoters && isOfMembers && truth.members.size >= volumes.length;
+  }
+
   /** Returns how many of the first group's committed entries a volume holds. */
   private countHeld(volume: Volume, committed: readonly Entry[]): number {
-    const log = virtualLog(this.engine, { voters: [] }, {});
-    for (const { group, record } of volume.log) if (group === 1) log.recover(record);
-    const entries = log.survivingEntries();
-    const before = log.knownIndex - entries.length;
+    const { before, entries } = volume.read(this.engine);
     const isOther = ({ kind, data }: Entry, i: number): boolean => {
       return kind !== committed[before + i]?.kind || fingerprint(data) !== fingerprint(committed[before + i]!.data);
     };

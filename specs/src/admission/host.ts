@@ -167,10 +167,14 @@ export class Host {
       part.process.onIdle!(part);
       // Multi-Paxos uses a new configuration only while it knows that it is committed, so that must survive a restart.
       const { configurationIndex: index, commitIndex } = this.logs.get(group)!;
-      if (index > commitIndex || index <= (this.committed.get(group) ?? 0)) continue;
-      this.committed.set(group, index);
-      this.hardware.persist({ type: "committed", group, index });
+      if (index <= commitIndex) this.storeCommitted(group, index);
     }
+  }
+
+  private storeCommitted(group: number, index: Index): void {
+    if (index <= (this.committed.get(group) ?? 0)) return;
+    this.committed.set(group, index);
+    this.hardware.persist({ type: "committed", group, index });
   }
 
   private get durablePosition(): number {
@@ -184,7 +188,7 @@ export class Host {
     const contacts = this.contacts;
     this.known = [...contacts, ...this.settings.contacts];
     const described = JSON.stringify([
-      groups.map(({ leader, committed, end }) => [leader, committed?.index, end]),
+      groups.map(({ leader, committed, end, hasDiverged }) => [leader, committed?.index, end, hasDiverged]),
       contacts,
     ]);
     if (described !== this.described) this.tell({ type: "host", groups, contacts });
@@ -192,6 +196,8 @@ export class Host {
     const position = this.durablePosition;
     if (position !== this.position) this.tell({ type: "position", position });
     this.position = position;
+    // A replica stores its commit index now and then (replica-S26).
+    for (const group of this.running.keys()) this.storeCommitted(group, this.logs.get(group)!.commitIndex);
     for (const { group, to } of this.wantedSnapshots.splice(0)) this.sendSnapshot(group, to);
     for (const { group, diskId } of this.standing?.replacements ?? []) {
       const changes = replacementIn(this.logs.get(group)!.configuration, diskId);
@@ -299,5 +305,5 @@ function viewOf(group: number, log: VirtualLog, isRunning: boolean): GroupView {
   const other = leader === undefined ? "none" : "other";
   const committed = isCommitted ? { configuration, index } : undefined;
   const end = isRunning && leader !== undefined ? undefined : log.end;
-  return { group, leader: role === "leader" ? "self" : other, committed, end };
+  return { group, leader: role === "leader" ? "self" : other, committed, end, hasDiverged: log.hasDiverged };
 }

@@ -3,7 +3,15 @@
  * and stands for the hardware under it. The machine's id is the node's address.
  */
 
-import { type Context, type NodeId, type Position, type Process, Random, type RequestId } from "@quorate/kernel";
+import {
+  type Context,
+  MalformedInput,
+  type NodeId,
+  type Position,
+  type Process,
+  Random,
+  type RequestId,
+} from "@quorate/kernel";
 
 import { type Hardware, Host, type Software } from "./host.ts";
 import type { Site } from "./site.ts";
@@ -52,7 +60,11 @@ export class Machine implements Process<MachineVocabulary> {
 
   onMessage(ctx: Ctx, from: NodeId, frame: Frame): void {
     this.ctx = ctx;
-    this.host?.receive(from, frame);
+    try {
+      this.host?.receive(from, frame);
+    } catch (error) {
+      if (!(error instanceof MalformedInput && this.site.mayMeetFork)) throw error;
+    }
   }
 
   onTimer(ctx: Ctx, timer: string): void {

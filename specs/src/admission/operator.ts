@@ -38,6 +38,7 @@ export const DEEDS = [
   "restore",
   "recover",
   "roll back all",
+  "boot late",
 ] as const;
 export type Deed = (typeof DEEDS)[number];
 
@@ -125,6 +126,8 @@ export class Operator {
         return this.disasters.recover(site);
       case "roll back all":
         return this.disasters.rollBackAll(random, forMs);
+      case "boot late":
+        return this.disasters.bootLate(random);
     }
   }
 

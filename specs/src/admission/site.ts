@@ -5,7 +5,14 @@
  * volume can be copied and moved to another machine, and the lab's disk cannot.
  */
 
-import type { Index, VirtualLogVocabulary } from "@quorate/consensus";
+import {
+  type EngineName,
+  type Entry,
+  type Index,
+  type Term,
+  virtualLog,
+  type VirtualLogVocabulary,
+} from "@quorate/consensus";
 import type { Contact, FoundingRule, Origin, Page } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
@@ -67,6 +74,14 @@ export class Volume {
     return Object.assign(new Volume(), content, { isCopy: true });
   }
 
+  /** Recovers the first group's log. `before` is the number of entries that a snapshot stands for. */
+  read(engine: EngineName): { readonly term: Term; readonly before: Index; readonly entries: readonly Entry[] } {
+    const log = virtualLog(engine, { voters: [] }, {});
+    for (const { group, record } of this.log) if (group === 1) log.recover(record);
+    const entries = log.survivingEntries();
+    return { term: log.term, before: log.knownIndex - entries.length, entries };
+  }
+
   /** Whether the volume still has all that its member has ever stored on it, and is meant to keep it. */
   get isIntact(): boolean {
     return !this.isCopy && !this.isDamaged && !this.isDisplaced;
@@ -82,6 +97,8 @@ export class Site {
   settings: NodeSettings | undefined;
   volume: Volume = new Volume();
   isOn = true;
+  /** Whether the cluster's history may have forked, so that a correct member's message can be rejected as malformed. */
+  mayMeetFork = false;
   /** The addresses that lead somewhere else when this machine uses them. The value "" stands for nowhere. */
   readonly detours: Map<string, NodeId> = new Map();
 

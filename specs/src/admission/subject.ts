@@ -23,8 +23,8 @@ const parameters: Parameters = {
   losses: choice("1: disks are wiped; 2: they are also damaged and rolled back", [0, 1, 1, 2, 2]),
   changes: choice("1: members are added and removed; 2: they also lose and regain their votes", [0, 1, 1, 2]),
   disasters: choice(
-    "1: the cluster is restored and recovered; 2: all volumes are rolled back; 3: both",
-    [0, 0, 1, 2, 3],
+    "1: the cluster is restored and recovered; 2: all volumes are rolled back; 3: both; 4: volumes are rolled back by any amount, and boot late",
+    [0, 0, 1, 2, 3, 4, 4],
   ),
   unasked: choice("1: a cluster whose volumes were all rolled back resumes without an operator", [0, 1]),
   twins: choice(
@@ -70,7 +70,7 @@ const format: Format<MachineVocabulary, Machine> = {
 
 export const admission: Subject<MachineVocabulary, Machine> = {
   name: "admission",
-  version: 2,
+  version: 3,
   summary: "who may found, vote and rejoin: wiped, copied and rolled-back disks, strangers, changing members",
   parameters,
   invariants: () => INVARIANTS,
@@ -131,13 +131,14 @@ function sitesOf(settings: Settings): readonly Site[] {
 }
 
 function deedsOf({ losses = 0, changes = 0, twins = 0, refounds = 0, disasters = 0 }: Settings): readonly Deed[] {
-  const deeds: Deed[] = ["init", "restart", "switch off", "add group", "mix up"];
+  // A fork is checked with one group, because a cluster with several resumes from one disk for all of them.
+  const deeds: Deed[] = ["init", "restart", "switch off", disasters === 4 ? "boot late" : "add group", "mix up"];
   if (losses >= 1) deeds.push("wipe", "wipe", "wipe");
   if (losses >= 2) deeds.push("damage", "snapshot", "snapshot", "roll back", "roll back", "roll back");
   if (changes >= 1) deeds.push("add", "add", "add", "remove", "remove", "remove");
   if (changes === 2) deeds.push("change role", "change role", "change role");
   if (disasters % 2 === 1) deeds.push("restore", "recover");
-  if (disasters >= 2) deeds.push("roll back all", "roll back all");
+  if (disasters === 2 || disasters === 3) deeds.push("roll back all", "roll back all");
   if (twins === 1) deeds.push("copy one", "copy all");
   if (twins >= 1) deeds.push("mislead one", "mislead one", "mislead one", "mislead all");
   if (refounds >= 1) deeds.push("wipe founders");

@@ -39,6 +39,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
   { name: "admission-I9", sentence: "a disk with a first state belongs only to a cluster that began with that state" },
   { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
+  { name: "admission-I11", sentence: "a write that is acknowledged after all volumes were restored is kept" },
 ];
 
 export const MARKS: readonly Mark[] = [
@@ -58,6 +59,8 @@ export const MARKS: readonly Mark[] = [
   { name: "rejoined-successor", text: "a wiped founder rejoins a cluster that was restored, recovered or resumed" },
   { name: "recovered", text: "a node finds that a recovered cluster has replaced its own" },
   { name: "resumes", text: "a cluster resumes after all volumes were rolled back" },
+  { name: "fork-resumed", text: "a cluster resumes after its rolled-back disks have acknowledged writes" },
+  { name: "diverged", text: "a leader contradicts the committed entries of a member that has booted late" },
   { name: "otherState", text: "a restored disk meets a node with another first state" },
   { name: "outdated", text: "a disk finds that it is outdated" },
   { name: "replaced", text: "a disk finds that every group has replaced it" },
@@ -167,14 +170,14 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       this.operator,
       (group) => this.truth.entries.get(group)?.length ?? 0,
     );
-    return this.recovery.missing();
+    return (this.operator.disasters.lateBoot ?? this.recovery).missing();
   }
 
   stepped(node: NodeId, { host }: Machine): Broken | undefined {
     const { truth } = this;
     if (host?.standing === undefined || this.sites.get(node)!.isTwin) return undefined;
     const clusterId = host.standing.charter?.id ?? "";
-    if (truth.former.has(clusterId)) return undefined;
+    if (truth.former.has(clusterId) || this.operator.disasters.lateBoot !== undefined) return undefined;
     for (const group of host.running.keys()) {
       const log = host.logs.get(group)!;
       if (log.role === "leader") truth.first ||= clusterId;
@@ -207,13 +210,15 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     const site = this.sites.get(node)!;
     const machine = this.run.process(node)!;
     const host = machine.host!;
+    const { lateBoot } = this.operator.disasters;
+    if (!site.isTwin) lateBoot?.onOutput(host, output);
     if (output.type === "standing" && host.volume === site.volume) {
-      if (!site.isTwin) this.checkVerdict(site, output.standing);
+      if (!site.isTwin && lateBoot === undefined) this.checkVerdict(site, output.standing);
       this.operator.onVerdict(site, output.standing);
     }
     const clusterId = host.standing!.charter?.id ?? "";
     // A cluster that was given up may do anything, as long as it does no harm to its successor.
-    if (site.isTwin || this.truth.former.has(clusterId)) return;
+    if (site.isTwin || this.truth.former.has(clusterId) || lateBoot !== undefined) return;
     if (output.type === "standing") this.checkPeers(host, output.standing);
     else if (output.type === "started") this.checkStart(host, output.group, output.initial);
     else if (clusterId === (this.truth.first ||= clusterId)) this.checkCommit(host, output);

@@ -49,7 +49,13 @@ class FakeGroup {
 
   get log() {
     const configuration = initialConfiguration({ voters: this.status().voters });
-    return { configuration, configurationIndex: this.configurationIndex, commitIndex: 1, end: { term: 1, index: 1 } };
+    return {
+      configuration,
+      configurationIndex: this.configurationIndex,
+      commitIndex: 1,
+      end: { term: 1, index: 1 },
+      hasDiverged: false,
+    };
   }
 
   async rollCall(names: readonly string[], needed: number) {

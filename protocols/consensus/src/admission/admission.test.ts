@@ -460,25 +460,43 @@ test("a cluster without groups takes its members from the settings, and each has
   assert.deepEqual([standings.get("n3")!.verdict?.type, standings.get("n4")!.verdict?.type], ["lostDisk", "outdated"]);
 });
 
-test("an old cluster's member does not stop a new cluster with other founders on the same machines", () => {
-  for (const [founders, verdict] of [
-    [FOUNDERS, "contested"],
-    [["n1", "n2", "n4"], undefined],
+test("a second cluster stops whatever its founders are, unless it has a token of its own", () => {
+  for (const [seed, verdict] of [
+    ["", "superseded"],
+    ["new", undefined],
   ] as const) {
-    const node = new TestNode(pageOf("n1", { charter: { ...charterAt(2), founders } }));
+    const charter = { ...charterAt(2), founders: ["n1"] };
+    const node = new TestNode(pageOf("n1", { seed, charter, rosters: rostersOf(["n1"], 0) }), { seed });
     node.hear(reportOf("n3"));
     assert.equal(node.standing.verdict?.type, verdict);
   }
 });
 
-test("a wiped machine joins its former cluster only if its settings do not describe another one", () => {
-  for (const [founders, id] of [
-    [["n1", "n4", "n5"], ""],
-    [["n1", "n2", "n4"], charterAt(1).id],
-    [[], charterAt(1).id],
+test("a wiped machine joins its former cluster whatever founders it lists, unless it has another token", () => {
+  for (const [seed, id] of [
+    ["", charterAt(1).id],
+    ["new", ""],
   ] as const) {
-    const node = new TestNode(undefined, { founders, contacts: contactsOf(["n1", "n2", ...founders.slice(1)]) });
+    const founders = ["n1", "n4", "n5"];
+    const node = new TestNode(undefined, { seed, founders, contacts: contactsOf(founders) });
     node.hear(reportOf("n2"));
     assert.equal(idIn(node.standing), id);
+  }
+});
+
+test("a disk that has long had no leader believes a witness that was entered after its snapshot", () => {
+  const diskId = "n3#000001cccccc";
+  const report = reportOf(diskId, { ...ACCUSING, rosters: rostersOf(["n1", "n2", diskId], 9) });
+  for (const [leader, verdict] of [
+    ["none", "outdated"],
+    ["other", undefined],
+  ] as const) {
+    const node = new TestNode(pageOf("n1"));
+    node.setLeader(leader);
+    node.hear(report);
+    assert.equal(node.page.ban, undefined);
+    node.tick(5);
+    node.hear(report);
+    assert.equal(node.standing.verdict?.type, verdict);
   }
 });

@@ -17,7 +17,7 @@ import { initialConfiguration } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
 import { restarted } from "./disk-state.ts";
-import { emptyPage, wouldFoundAnother } from "./empty-disk.ts";
+import { emptyPage } from "./empty-disk.ts";
 import { charterOf, fitsFirstState, hasDisk, isSecond, mergedView, objectionToOrigin, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
 import { type News, Peers } from "./peers.ts";
@@ -62,6 +62,11 @@ const TICK_MS = 1000;
 const RETRY_MS = 100;
 /** The peers' positions are stored at every this many ticks. A disk that is rolled back by less may go unnoticed. */
 const SAVE_TICKS = 5;
+/**
+ * The positions are also stored this long after an election, when they cover its votes. Disks that are rolled back to before an
+ * election use its term again, and then the logs cannot tell that they differ.
+ */
+const ELECTION_SAVE_MS = 300;
 /** How long a majority of the founders waits for the others, who may know that the cluster exists already. */
 const GRACE_MS = 1000;
 /**
@@ -135,6 +140,7 @@ export class Admission implements Process<AdmissionVocabulary> {
         this.contacts = request.contacts;
         // This cannot wait for `onIdle`, because the leader may be gone by then, or the node may stop.
         if (this.hasLeader) this.change({ hasServed: true, ledRunMs: this.page.disk.startedMs });
+        if (this.hasLeader) ctx.setTimer("save", ELECTION_SAVE_MS);
         break;
       case "init":
         this.isToldToFound = true;
@@ -155,6 +161,7 @@ export class Admission implements Process<AdmissionVocabulary> {
   onTimer(ctx: Ctx, timer: AdmissionVocabulary["Timer"]): void {
     this.isDirty = true;
     if (timer === "grace") this.grace = "over";
+    else if (timer === "save") this.isSaveDue = true;
     else if (timer === "retry") {
       for (const peer of this.peers.all) if (!peer.isOpen) peer.repeat();
       if (this.ticks === 0) ctx.setTimer("retry", RETRY_MS);
@@ -332,14 +339,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
       const yields = !includesMember(removed, report.name) && isSecond(own, charter, this.page.hasServed);
-      // A cluster that was founded again by accident has the same founders as the first one. If the founders differ, the operator
-      // has reused a machine for a new cluster, which may keep running.
-      if (this.page.isEntered) return yields && isSame(own.founders, charter.founders);
-      return (
-        fitsFirstState(this.config, charter) &&
-        !wouldFoundAnother(this.config, this.page, report) &&
-        (yields || outranks(charter, own))
-      );
+      if (this.page.isEntered) return yields;
+      return fitsFirstState(this.config, charter) && (yields || outranks(charter, own));
     });
     if (rival === undefined || this.page.ban !== undefined) return;
     // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
@@ -370,15 +371,17 @@ export class Admission implements Process<AdmissionVocabulary> {
     return origin.replaces.includes(this.page.charter?.id ?? "") && this.peers.get(name)?.isMember(now) === true;
   }
 
-  /** Abstains for good if a member has seen a later state of this disk (admission-A5). */
+  /** Abstains for good if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
   protected noticeLostData(): void {
     const witnesses = this.fellows.filter((report) => isOutdated(this.page, report));
-    // A disk that the rosters do not list may belong to a copy of the whole cluster, which has run on elsewhere. But the
-    // rosters of a very old copy list none of the present disks, so two such witnesses are enough, if one of them has
-    // the name of a member. Then it is at an address that the copy of a whole cluster does not have.
-    const known =
-      witnesses.length > 1 ? witnesses.find(({ name }) => this.isMember(name, this.configurations)) : undefined;
-    const witness = witnesses.find(({ diskId }) => this.isListed(diskId)) ?? known;
+    // A disk that the rosters do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also
+    // have been entered after this disk's snapshot. So it is believed if it answers at a member's address, and either another
+    // witness agrees, or this node has long been without a leader.
+    const known = witnesses.find((report) => {
+      return this.isMember(report.name, this.configurations) && (witnesses.length > 1 || this.isNewMember(report));
+    });
+    const own = this.hosted!.some(({ hasDiverged }) => hasDiverged === true) ? this.page : undefined;
+    const witness = own ?? witnesses.find(({ diskId }) => this.isListed(diskId)) ?? known;
     if (witness === undefined || this.page.ban !== undefined) return;
     this.change({ ban: { type: "outdated", peer: witness.name } });
   }
@@ -582,7 +585,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       return !this.isListed(report.diskId) && this.isAtFormerAddress(report) ? "formerAddress" : undefined;
     }
     if (charter !== undefined || this.config.founding === "none") return undefined;
-    if (!this.hasSameAddresses(report) || wouldFoundAnother(this.config, this.page, report)) return "otherAddresses";
+    if (!this.hasSameAddresses(report)) return "otherAddresses";
     return objectionToOrigin(this.config, this.page, report);
   }
 

@@ -117,6 +117,8 @@ export class TestNode {
   standing!: Standing;
   page!: Page;
   readonly sent: { readonly to: NodeId; readonly message: AdmissionMessage }[] = [];
+  /** The timers that the process has set. Only {@link fire} makes one expire. */
+  readonly timers: Set<string> = new Set();
   private readonly process: Admission;
   private readonly ctx: Context<AdmissionVocabulary> & { now: number };
   private sequence = 0;
@@ -130,7 +132,7 @@ export class TestNode {
     const persist = (record: Page): number => ((this.page = decode(pageCodec, encode(pageCodec, record))), 0);
     const nothing = (): void => {};
     const ignored = { reply: nothing, replyEagerly: nothing, checkpoint: nothing, note: nothing };
-    const timers = { now: 0, setTimer: nothing, cancelTimer: nothing };
+    const timers = { now: 0, setTimer: (timer: string) => void this.timers.add(timer), cancelTimer: nothing };
     const effects = { send, sendEagerly: send, output, outputEagerly: output, persist };
     this.ctx = { self: "n1", choose: (count) => random.below(count), ...ignored, ...timers, ...effects };
     this.process = new Admission(configOf("n1", config));

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { NO_ORIGIN } from "./founding.ts";
-import { charterAt, contactsOf, FOUNDERS, pageOf, reportOf, TestNode } from "./harness.fixture.ts";
+import { charterAt, contactsOf, FOUNDERS, pageOf, reportOf, rostersOf, TestNode } from "./harness.fixture.ts";
 import type { AdmissionConfig, Page, Report } from "./vocabulary.ts";
 
 /** Returns n1, which has lost nothing. It has seen the runs of n2 and n3 that began at 100 ms, and its log ends in term 2. */
@@ -35,10 +35,10 @@ test("the log with the latest term is the heir, and nobody votes for it unasked"
   assert.deepEqual([node.standing.heir, voteOf(node)], ["n1", ""]);
 });
 
-test("a cluster does not resume if the rolled-back disks have been at work since they were put back", () => {
+test("a disk that has served since it was put back is the heir, although another log is later", () => {
   for (const [ledRunMs, heir] of [
     [100, "n1"],
-    [101, undefined],
+    [101, "n2"],
   ] as const) {
     const node = witness({ resumesUnasked: true });
     hearRolledBack(node, { ledRunMs });
@@ -70,4 +70,31 @@ test("a member of a replaced cluster takes no part, but keeps its data until the
   assert.deepEqual([node.standing.verdict, node.peer("n2")?.isOpen], [undefined, false]);
   node.hear(reportOf("n3", { charter, hasLeader: true }));
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
+});
+
+test("a member that was removed stays removed when the cluster resumes", () => {
+  const node = witness({ resumesUnasked: true }, { rosters: rostersOf(FOUNDERS, 5, ["n4"]) });
+  hearRolledBack(node);
+  hearRolledBack(node, { vote: voteOf(node) });
+  assert.deepEqual([node.standing.verdict?.type, node.page.rosters[0]!.initial.removed], ["resumes", ["n4"]]);
+});
+
+test("a disk whose log has diverged abstains, and keeps its data until the others have replaced it", () => {
+  const node = new TestNode(pageOf("n1"));
+  const groups = [{ group: 1, leader: "other", committed: undefined, hasDiverged: true }] as const;
+  node.tell({ type: "host", groups, contacts: contactsOf(FOUNDERS) });
+  const restarted = new TestNode(node.page);
+  assert.deepEqual([restarted.standing.verdict, restarted.standing.groups], [{ type: "outdated", peer: "n1" }, []]);
+  restarted.hear(reportOf("n2", { rosters: rostersOf(["n1#000001000000", "n2", "n3"], 5) }));
+  assert.deepEqual(restarted.standing.verdict, { type: "replaced" });
+});
+
+test("the peers' positions are stored soon after an election", () => {
+  const node = new TestNode(pageOf("n1"));
+  node.hear(reportOf("n2"));
+  node.setLeader("other");
+  node.receive("n2", { type: "position", run: "run-n2", position: 7 });
+  assert.ok(node.timers.has("save"));
+  node.fire("save");
+  assert.equal(node.page.sightings[0]!.state.position, 7);
 });

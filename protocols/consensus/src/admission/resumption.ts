@@ -4,6 +4,7 @@
  *
  * A rolled-back disk abstains, because an absent member may hold writes that it has forgotten. If every voter is present,
  * there is no such member, and the latest of their logs is the best that exists. The disk with that log is the *heir*.
+ * But if the earlier snapshots have served before a later one was up, the heir is one of them, because clients rely on those writes.
  *
  * The disks cannot simply vote again. They would use terms a second time, and two older logs could outvote the latest one.
  * So the heir alone continues its log, as a new cluster that replaces the old one, and the others rejoin with empty disks.
@@ -37,7 +38,7 @@ export interface Roll {
 }
 
 /**
- * Returns the roll, if every voter is present, those that abstain leave no majority, and all logs belong to one history.
+ * Returns the roll, if every voter is present, and those that abstain leave no majority.
  * @param nodes - This node, and the nodes of its cluster that it finds at the members' addresses.
  */
 export function rollOf({ charter }: Page, groups: readonly number[], nodes: readonly Attendee[]): Roll | undefined {
@@ -52,9 +53,9 @@ export function rollOf({ charter }: Page, groups: readonly number[], nodes: read
   const voters = ids.flatMap((id) => nodes.find(({ diskId, end }) => diskId === id && end !== undefined) ?? []);
   const takesPart = (id: NodeId): boolean => voters.some(({ diskId, abstains }) => diskId === id && !abstains);
   if (voters.length < ids.length || configurations.every((each) => isQuorum(each, takesPart))) return undefined;
-  // After a fork, either log would drop writes that the other has acknowledged. Only an operator can choose between them.
-  if (voters.some((subject) => voters.some((witness) => hasForked(subject, witness)))) return undefined;
-  const [heir] = voters.toSorted((a, b) => b.end!.term - a.end!.term || b.end!.index - a.end!.index);
+  const latestFirst = voters.toSorted((a, b) => b.end!.term - a.end!.term || b.end!.index - a.end!.index);
+  // The witness of a fork lacks what the cluster has acknowledged since the restore, however late its own log is.
+  const heir = latestFirst.find((witness) => !voters.some((each) => hasForked(each, witness))) ?? latestFirst[0];
   const id = idOf(voters.map(({ run, end }) => [run, end]));
   return { id, voters: ids, heir: heir!.diskId, configuration: presentMembers(configurations) };
 }

@@ -136,7 +136,10 @@ export interface Page extends Knowledge {
 }
 
 export type Ban =
-  /** The disk is an older copy according to `peer`, or else ("") a group has replaced it. */
+  /**
+   * The disk does not fit its cluster's history, and `peer` says who has found that. Another member has seen a later state of the
+   * disk. If it is the disk's own member, a leader has contradicted its committed entries. If it is "", a group has replaced the disk.
+   */
   | { readonly type: "outdated"; readonly peer: NodeId }
   /** The disk belongs to a second cluster. `peer` is a member of the first, whose id is `cluster`. */
   | { readonly type: "superseded"; readonly peer: NodeId; readonly cluster: string };
@@ -197,6 +200,8 @@ export interface GroupView {
   readonly committed: Pick<Roster, "configuration" | "index"> | undefined;
   /** The end of the group's log. The host may leave it out while the group runs and has a leader. */
   readonly end?: LogEnd | undefined;
+  /** Whether a leader has contradicted an entry that this node's log knows to be committed. */
+  readonly hasDiverged?: boolean;
 }
 
 /** No request gets a response. */
@@ -315,7 +320,7 @@ export interface Standing {
 
 export type AdmissionVocabulary = VocabularyOf<{
   Message: AdmissionMessage;
-  Timer: "tick" | "retry" | "grace";
+  Timer: "tick" | "retry" | "grace" | "save";
   Record: Page;
   Request: AdmissionRequest;
   Response: undefined;

@@ -2,9 +2,12 @@
 
 import { demand } from "@quorate/kernel";
 
+import { demandAgreement } from "../log/divergence.ts";
 import type { Index } from "../log/entry.ts";
 import type { Log } from "../log/log.ts";
 import type { Message } from "./messages.ts";
+
+const NEVER_REPLACED = "raft-I5: committed entries are never replaced";
 
 /**
  * Checks that the entries' terms are in order, and that the entries agree with what the receiver has committed. A
@@ -22,9 +25,11 @@ export function checkAppend(
     demand(term >= last && term <= leaderTerm, "raft-I13: terms never fall along a log");
     last = term;
   }
-  if (prevIndex >= commitIndex) return;
+  if (prevIndex > commitIndex) return;
+  demandAgreement((log.termAt(prevIndex) ?? prevTerm) === prevTerm, NEVER_REPLACED);
+  if (prevIndex === commitIndex) return;
   const first = Math.max(prevIndex + 1, log.firstIndex);
   const committed = entries.slice(first - prevIndex - 1, commitIndex - prevIndex);
   const isSame = log.countMatching(first, committed) === committed.length;
-  demand(isSame, "raft-I5: committed entries are never replaced");
+  demandAgreement(isSame, NEVER_REPLACED);
 }

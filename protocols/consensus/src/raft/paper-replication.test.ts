@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Divergence } from "../log/divergence.ts";
 import type { Entry, Index, Term } from "../log/entry.ts";
 import { command, entriesOf, five, Harness } from "./harness.fixture.ts";
 
@@ -64,6 +65,14 @@ test("raft-R12, §5.3: an append that is shorter than the log truncates nothing"
   assert.deepEqual(harness.terms, [1, 1, 1, 1]);
   assert.deepEqual(harness.records, []);
   assert.equal(harness.lastTo("b", "appended").index, 2, "and the answer covers only its entries");
+});
+
+test("raft-I5: a follower notices a leader with another committed entry, also in an append without entries", () => {
+  for (const message of [append(2, 1, 1, [command("y", 2)]), append(2, 2, 2, []), append(2, 3, 2, [])]) {
+    const harness = new Harness([1, 1, 1]);
+    harness.receive("b", append(1, 3, 1, [], 3));
+    assert.throws(() => harness.receive("c", message), Divergence);
+  }
 });
 
 test("raft-R12, raft-I5: replacing a committed entry is an error", () => {

@@ -10,6 +10,7 @@
 
 import { invariant, type NodeId, type Position, type RequestId } from "@quorate/kernel";
 
+import { Divergence } from "../log/divergence.ts";
 import type { Configuration, Entry, Generation, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary, OrderedLog, PeerStatus, Role } from "../log/ordered-log.ts";
 import { type ChangeProblem, initialConfiguration, type InitialMembers } from "../membership/changes.ts";
@@ -62,6 +63,8 @@ type At = Extract<VirtualLogMessage, { type: "at" }>;
 type Committed = Extract<LogOutput, { type: "committed" }>;
 
 export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
+  /** Whether a leader has contradicted an entry that this node knows to be committed. The node can never follow that leader. */
+  hasDiverged = false;
   private config: VirtualLogConfig;
   /**
    * The logs of the engines that this node has run, oldest first. Each engine switch adds one, so the last is the
@@ -300,7 +303,12 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
       return ctx.note({ type: "engineDiffers", peer: from, generation: message.generation });
     }
     loglet.log.noteMessage?.(ctx, from);
-    loglet.log.onMessage(loglet.context(ctx), from, message.message);
+    try {
+      loglet.log.onMessage(loglet.context(ctx), from, message.message);
+    } catch (error) {
+      this.hasDiverged ||= error instanceof Divergence;
+      throw error;
+    }
     this.passOutputs(ctx);
   }
 

@@ -4,8 +4,9 @@
  * (paxos-M27). Slots up to the *base* are compacted away.
  */
 
-import { demand, invariant } from "@quorate/kernel";
+import { invariant } from "@quorate/kernel";
 
+import { demandAgreement } from "../../log/divergence.ts";
 import { ControlEntries } from "../../log/control-entries.ts";
 import {
   type Configuration,
@@ -158,7 +159,7 @@ export class Slots {
     const last = Math.min(chosen, index + entries.length - 1);
     for (let slot = Math.max(index, this.firstIndex); slot <= last; slot++) {
       const isSame = this.termAt(slot) === entries[slot - index]!.term;
-      demand(isSame, "paxos-J1: one value is chosen for a slot");
+      demandAgreement(isSame, "paxos-J1: one value is chosen for a slot");
     }
   }
 

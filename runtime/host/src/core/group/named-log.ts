@@ -44,6 +44,11 @@ export class NamedLog {
     return this.log.end;
   }
 
+  /** Whether a leader has contradicted an entry that this node knows to be committed. */
+  get hasDiverged(): boolean {
+    return this.log.hasDiverged;
+  }
+
   /** Indexes of the entries that the disk has lost and that no other member has resent yet. */
   get damaged(): ReadonlySet<Index> | undefined {
     return this.log.damaged;

@@ -21,7 +21,7 @@ const FIELDS = [
   "hasLostState",
   "idleMs",
 ] as const;
-const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex", "end"] as const;
+const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex", "end", "hasDiverged"] as const;
 /** The methods that the main thread forwards to a group in a worker thread. */
 export const METHODS = [
   "read",
