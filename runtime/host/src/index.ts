@@ -32,6 +32,7 @@ export {
 export { addProcessMetrics, type NodeMetrics } from "./server/metrics.ts";
 export { type GroupOptions, type NodeEvent } from "./core/group/hosted-group.ts";
 export {
+  divergedAt,
   isMarkedFounder,
   isMarkedIndependent,
   markFounder,

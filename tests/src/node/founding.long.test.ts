@@ -355,7 +355,7 @@ test("after snapshots from different times were put back, the outdated disks abs
       );
     }
     await until("doctor names the way out", async () =>
-      /quorate resume goes on from the latest, that of n3/.test(await doctor()),
+      /quorate resume goes on from the disk of n3/.test(await doctor()),
     );
     assert.deepEqual(setAside(cluster), []);
 

@@ -146,7 +146,7 @@ test("a node with unusable certificates does not start or is rejected, with the 
     const stranger = new Authority("another authority");
     cluster.launch("n3", peer({ names: ["n3"] }, stranger));
     const untrusted = "its certificate is not signed by a CA that is trusted here";
-    await complains(cluster, "n1", `"from":"n3","msg":"cannot communicate with it at `);
+    await complains(cluster, "n1", `"from":"n3","msg":"this node cannot communicate with n3 at `);
     await complains(cluster, "n1", untrusted);
     await complains(cluster, "n3", "it may not accept this end's certificate");
     await cluster.process("n3").killed();

@@ -216,8 +216,8 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   for (const directory of [dataDir, ...(valuesFrom ?? [])]) keepOwner(directory);
   if (kept === undefined) return EXIT.fine;
   const lines = [
-    `${name} is now the only member of a new cluster. Start it with its previous settings (address, ports, certificates): quorate serve --name ${name} --data-dir ${dataDir} …`,
-    "Never start the other members with their old data: empty their directories, then add them as new members, with --join instead of --cluster.",
+    `${name} is now the only member of a new cluster. Start it with its previous command and settings (address, ports, certificates), as ${name} and with the data in ${dataDir}.`,
+    "Never start the other members with their old data: empty their directories, then add them as new members. Under quorate serve they need --join instead of --cluster, under quorate etcd --initial-cluster-state existing, and under quorate zookeeper only their zoo.cfg.",
     `This member's old data is in ${kept}: delete it when the new cluster works.`,
   ];
   terminal.write(`${lines.join("\n")}\n`);

@@ -55,14 +55,12 @@ Examples:
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
   addRecover(root, terminal, onEnd);
-  overHttp(
-    root.command("resume").description("go on from the latest disk, after all volumes were restored from snapshots"),
-  )
+  overHttp(root.command("resume").description("go on from one disk, after all volumes were restored from snapshots"))
     .addHelpText(
       "after",
       `
 Every voter must be running, with its restored disk and with --rejoin.
-Writes after the latest snapshot are lost, and revisions and fencing tokens may repeat.
+Writes between that disk's snapshot and the restore are lost, and revisions and fencing tokens may repeat.
 
 Examples:
   quorate resume --endpoints 10.0.0.1:7500`,

@@ -86,7 +86,7 @@ test("without a quorum, the remedy is to found the cluster, to start members, or
   );
   assert.match(
     remedyWith((name) => (name === "n2" ? {} : { absence: "outdated" }))!,
-    /of n1, n3 are .* recover on n2\. If all volumes .* quorate resume$/,
+    /of n1, n3 are .* If all volumes .* quorate resume\. Otherwise.* recover on n2$/,
   );
 });
 

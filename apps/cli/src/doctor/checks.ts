@@ -95,7 +95,8 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   const resumedMs = Math.min(...reports.map(({ resumedAgoMs = Infinity }) => resumedAgoMs));
   if (resumedMs < RESUMED_MS) {
     const problem = `the cluster has resumed from rolled-back disks ${duration(resumedMs)} ago. ${ROLLED_BACK}`;
-    const remedy = "restart the clients, and reset the highest token wherever you compare fencing tokens";
+    const remedy =
+      "restart the clients, and reset the highest token wherever you compare fencing tokens. The members keep their former data in the subdirectories set-aside-*";
     findings.push({ problem, remedy });
   }
   const even = groups.find(({ voters }) => voters.length > 0 && voters.length % 2 === 0)?.voters.length;
@@ -113,7 +114,7 @@ function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   }
   const heir = reports.find((report) => report.heir !== undefined)?.heir;
   if (heir !== undefined) {
-    return `most disks were rolled back: quorate resume goes on from the latest, that of ${heir}. ${ROLLED_BACK}`;
+    return `most disks were rolled back: quorate resume goes on from the disk of ${heir}. ${ROLLED_BACK}`;
   }
   const absent = reports.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
   const faulty = reports.filter(({ groups: own }) => own.some(({ fault }) => fault !== "")).map(({ name }) => name);
@@ -129,7 +130,7 @@ function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   const [best] = reports.filter(({ name }) => !unusable.includes(name)).toSorted((a, b) => entries(b) - entries(a));
   const recover = `stop all members, and run quorate recover on ${best?.name ?? "a member that has data"}`;
   return leaveNoMajority(absent)
-    ? `the disks of ${absent.join(", ")} are empty, outdated or damaged, so no majority is left: ${recover}. If all volumes were restored from snapshots, start every voter with --rejoin instead, and run quorate resume`
+    ? `the disks of ${absent.join(", ")} are empty, outdated or damaged, so no majority is left. If all volumes were restored from snapshots, start every voter with --rejoin, and run quorate resume. Otherwise, or if that is refused, ${recover}`
     : `the states of ${faulty.join(", ")} are unusable: start all members, and wait; if no member sends them a state, ${recover}`;
 }
 

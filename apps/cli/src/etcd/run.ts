@@ -64,7 +64,7 @@ async function runLogged(options: EtcdOptions): Promise<ExitStatus> {
     // As in etcd, being removed is not a failure. Exit with status 0, so that a unit with Restart=on-failure stays
     // stopped.
     const remedy =
-      "to join again it needs etcdctl member add, an empty directory, and --initial-cluster-state existing";
+      "to join again it needs etcdctl member add, an empty directory, and --initial-cluster-state existing. If it has been added again already, it needs only the last two";
     logger.warn(`${translation.member.alias} was removed from the cluster; ${remedy}`);
     return EXIT.fine;
   }

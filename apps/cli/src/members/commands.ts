@@ -109,7 +109,7 @@ export async function update(
 }
 
 /**
- * Lets a cluster go on from its latest disk, after most of its disks were rolled back.
+ * Lets a cluster go on from one of its disks, after most of its disks were rolled back.
  * @throws CliError as {@link add}.
  */
 export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {

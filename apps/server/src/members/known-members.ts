@@ -5,9 +5,11 @@
  */
 
 import type { Node } from "@quorate/host";
+import { parseAddress } from "@quorate/net";
 import * as v from "valibot";
 
 import { JsonFile } from "../json-file.ts";
+import { HTTP } from "../ports.ts";
 
 export interface KnownMember {
   readonly name: string;
@@ -50,13 +52,15 @@ export function withAnnounced(members: readonly KnownMember[], { announced }: No
 }
 
 /**
- * Loads the saved client URLs and aliases into a node before it connects to its peers. This is the inverse of {@link
- * withAnnounced}. A damaged file is ignored, because the members announce themselves again.
+ * Loads the saved HTTP ports, client URLs and aliases into a node before it connects to its peers, because a member that is down or
+ * whose disk abstains announces nothing. A damaged file is ignored, because the members announce themselves again.
  */
 export function recallAnnounced(dataDir: string, { announced }: Node): void {
   const saved = ADDRESSES_FILE.tryRead(dataDir);
   if (saved === undefined || saved === "damaged") return;
-  for (const { name, clientUrls = [], alias = "" } of saved.members) {
+  for (const { name, peer, http, clientUrls = [], alias = "" } of saved.members) {
+    const port = http === peer ? undefined : parseAddress(http)?.port;
+    if (port !== undefined && !announced.ports.has(name)) announced.learn(name, { [HTTP.name]: port });
     announced.clientUrls.set(name, clientUrls);
     announced.aliases.set(name, alias);
   }

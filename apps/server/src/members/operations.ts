@@ -103,7 +103,7 @@ export function resumeOperation(node: Pick<Node, "standing" | "resumeCluster">):
     const heir = node.standing?.heir;
     if (heir === undefined) {
       const reason =
-        "a cluster can resume only if most of its disks were rolled back, and every voter runs with its disk and with --rejoin";
+        "a cluster can resume only if most of its disks were rolled back, and every voter runs with its disk and with --rejoin. If a voter's disk is lost, see quorate recover --help";
       return refused(409, "noHeir", `nothing was changed: ${reason}`);
     }
     node.resumeCluster();

@@ -74,7 +74,7 @@ const reportSchema = v.object({
   clusterToken: v.optional(text, ""),
   /** The id of the cluster's first state, or "" if it began empty, and what else its founders have agreed on. */
   origin: v.optional(v.object({ state: text, terms: v.string() })),
-  /** Set while the cluster could resume after most of its disks were rolled back: the member with the latest log. */
+  /** Set while the cluster could resume after most of its disks were rolled back: the member whose disk it would keep. */
   heir: v.optional(text),
   /** The time since the cluster has resumed from rolled-back disks, if it has. */
   resumedAgoMs: v.optional(count),

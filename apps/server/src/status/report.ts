@@ -1,6 +1,6 @@
 /** Builds a node's report for `/status`, and the reason that `/health` gives while the node cannot serve. */
 
-import type { Node, NodeGroup } from "@quorate/host";
+import { divergedAt, type Node, type NodeGroup } from "@quorate/host";
 import { formatAddress, memoryBytes } from "@quorate/net";
 import type { Member, PreparedService, Service, StateSize } from "@quorate/service";
 
@@ -46,6 +46,8 @@ export class Reporter {
   private readonly services: ReadonlyMap<string, PreparedService>;
   private readonly supervisor: Pick<Supervisor, "services" | "failures" | "ownerOf" | "refresh">;
   private readonly startedMs = performance.now();
+  /** When this node last set data aside because the cluster had gone on from earlier snapshots, as a time of day. */
+  private readonly divergedMs: number | undefined;
 
   constructor(
     node: Node,
@@ -56,6 +58,7 @@ export class Reporter {
   ) {
     this.node = node;
     this.settings = settings;
+    this.divergedMs = divergedAt(settings.dataDir);
     this.members = members;
     this.definitions = definitions;
     this.services = supervisor.services;
@@ -124,6 +127,7 @@ export class Reporter {
     await this.supervisor.refresh();
     const { node, settings, members, reason } = this;
     const { charter, heir } = node.standing ?? {};
+    const resumedMs = Math.max(charter?.resumedMs ?? 0, this.divergedMs ?? 0);
     return {
       name: node.name,
       version: version(),
@@ -138,7 +142,7 @@ export class Reporter {
       clusterToken: settings.clusterToken,
       origin: node.origin,
       heir,
-      resumedAgoMs: charter?.resumedMs && Math.max(0, Date.now() - charter.resumedMs),
+      resumedAgoMs: resumedMs > 0 ? Math.max(0, Date.now() - resumedMs) : undefined,
       accessFlags: settings.kept.accessFlags,
       founders: charter?.founders ?? settings.founders,
       removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed))],

@@ -56,7 +56,15 @@ export const REJOIN =
 
 /** Tells the operator what it means that a cluster has resumed from disks that were rolled back. */
 export const RESUMED =
-  "Writes that were acknowledged after that disk's snapshot are lost, and revisions and fencing tokens may repeat: restart the clients";
+  "Writes between that disk's snapshot and the restore are lost, and revisions and fencing tokens may repeat: restart the clients";
+
+/** Says why a disk abstains whose log has diverged from its leader's, and what that means. */
+export const DIVERGED =
+  "it has committed entries that the leader lacks, as happens when the other members were restored from earlier snapshots. Those writes are lost to the cluster, and revisions and fencing tokens may repeat: restart the clients";
+
+/** Tells the operator how to keep a new cluster apart from an old one that still lists its machines (admission-A2, admission-A8). */
+export const OWN_TOKEN =
+  "A new cluster on an old one's machines needs new data directories and a token of its own: --cluster-token, --initial-cluster-token for quorate etcd, or QUORATE_CLUSTER_TOKEN for quorate zookeeper";
 
 export class HostError extends Error {
   override readonly name = "HostError";
@@ -78,7 +86,7 @@ function describe(data: HostErrorData): string {
     case "refused":
       return `${data.peer} refused this node: ${data.reason}`;
     case "secondCluster":
-      return `${data.reason}. Its data is kept, but is not served. To rejoin the older cluster, move the data away, and start the member with the present members in its settings`;
+      return `${data.reason}. Its data is kept, but is not served. If this cluster is the one that you want, stop the members of the older one for good, and run quorate recover on this data. If it was founded by accident, start the member on a new data directory, with the present members in its settings. ${OWN_TOKEN}`;
     case "foundsAlone":
       return `${data.node} is set up to run alone, so it would found a second cluster if it ever lost its disk. For a cluster of several members, start it with --cluster or --join, or list all members in its \`members\` option`;
     case "directoryRejected":

@@ -27,7 +27,7 @@ import type { PeerWarnings } from "@quorate/net/peer-warnings";
 import { unref } from "@quorate/net/turn";
 
 import type { DriverOptions } from "./driver.ts";
-import { HostError, RESUMED } from "./errors.ts";
+import { DIVERGED, HostError, OWN_TOKEN, RESUMED } from "./errors.ts";
 import type { NodeGroup } from "./group/node-group.ts";
 import { HostedProcess } from "./hosted-process.ts";
 
@@ -90,9 +90,10 @@ export class HostedAdmission {
     unref(this.timer);
     // A leader can commit commands and be gone again between two polls. The process must not miss the first one, because
     // empty disks join only a cluster that has served, and one that has not may give up its data (admission-A2, admission-A8).
+    // After a restore, the disks that have had a leader are also the ones whose writes are kept (admission-A11).
     for (const group of this.options.groups()) {
       group.listen((output) => {
-        if (output.type === "role" && output.leader !== undefined && this.standing?.hasServed !== true) this.poll();
+        if (output.type === "role" && output.leader !== undefined) this.poll();
       });
     }
     this.poll();
@@ -135,7 +136,9 @@ export class HostedAdmission {
     if (hasLostPage) return abstains("the files that say which disk it is are damaged");
     if (standing === undefined || standing.groups.some((each) => each.group === group)) return "";
     if (standing.wait !== undefined) return waitText(standing.wait, options);
-    return abstains(standing.verdict?.type === "outdated" ? outdatedText(standing.verdict.peer) : "its log is damaged");
+    return abstains(
+      standing.verdict?.type === "outdated" ? outdatedText(standing.verdict.peer, options.self) : "its log is damaged",
+    );
   }
 
   /** Returns the reason why this node exchanges no messages with the node at a peer's address, if it knows one. */
@@ -155,6 +158,12 @@ export class HostedAdmission {
     if (before !== undefined && before.charter === undefined && charter !== undefined) {
       const verb = standing.diskId === options.self ? "has founded" : "joins";
       options.logger.info({ cluster: charter.id }, `${options.self} ${verb} the cluster ${charter.id}`);
+      if (standing.isFirstDisk === false && options.config.founders.includes(options.self)) {
+        options.logger.warn(
+          {},
+          `${options.self} founds no cluster, because one with the same token lists it. That is right if it has lost its disk. ${OWN_TOKEN}`,
+        );
+      }
     }
     if (heir !== undefined && heir !== before?.heir) {
       const text = `most disks were rolled back. The cluster can resume from that of ${heir}. ${RESUMED}`;
@@ -163,7 +172,7 @@ export class HostedAdmission {
     if (standing.verdict?.type === "outdated" && before?.verdict?.type !== "outdated") {
       options.logger.error(
         {},
-        `the disk of ${options.self} takes no part, because ${outdatedText(standing.verdict.peer)}`,
+        `the disk of ${options.self} takes no part, because ${outdatedText(standing.verdict.peer, options.self)}`,
       );
     }
     for (const { name, objection } of standing.peers) {
@@ -209,15 +218,15 @@ export function errorOf(verdict: Verdict, self: NodeId, startAnew: string): Host
     case "lostDisk":
       return lost(`the disk of ${self} is empty, but its cluster knows an earlier one, whose votes are lost`);
     case "outdated":
-      return lost(`the disk of ${self} can never take part again, because ${outdatedText(verdict.peer)}`);
+      return lost(`the disk of ${self} can never take part again, because ${outdatedText(verdict.peer, self)}`);
     case "replaced":
-      return lost(`the disk of ${self} can never take part again, because ${outdatedText("")}`);
+      return lost(`the disk of ${self} can never take part again, because ${outdatedText("", self)}`);
     case "superseded": {
       const finding = `${self} belongs to a second cluster: ${verdict.peer} belongs to the older cluster ${verdict.cluster}, which lists ${self} at this address`;
       return new HostError({ code: "secondCluster", reason: finding });
     }
     case "contested": {
-      const reason = `${self} may belong to a second cluster: ${verdict.peer} runs with a disk of the older cluster ${verdict.cluster}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was retired, empty the disk of ${verdict.peer}, and start ${self} again`;
+      const reason = `${self} may belong to a second cluster: ${verdict.peer} runs with a disk of the older cluster ${verdict.cluster}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was retired, stop ${verdict.peer} for good, and start ${self} again. ${OWN_TOKEN}`;
       return new HostError({ code: "refused", peer: verdict.peer, reason });
     }
     case "recovered": {
@@ -237,10 +246,11 @@ function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
   const other = group.status().leader === undefined ? "none" : "other";
   const committed = isCommitted ? { configuration, index: log.configurationIndex } : undefined;
   const end = isStopped || other === "none" ? log.end : undefined;
-  return { group: id, leader: isLeader ? "self" : other, committed, end };
+  return { group: id, leader: isLeader ? "self" : other, committed, end, hasDiverged: log.hasDiverged };
 }
 
-function outdatedText(witness: NodeId): string {
+function outdatedText(witness: NodeId, self: NodeId): string {
+  if (witness === self) return DIVERGED;
   if (witness === "") return "the cluster has replaced it by another disk";
   return `it was set back to an older copy, and has lost votes that ${witness} has seen`;
 }
@@ -272,11 +282,11 @@ function objectionText(objection: Objection, peer: NodeId): string {
     case "otherName":
       return `another node answers at the address of ${peer}: check the addresses`;
     case "otherSeed":
-      return `${peer} belongs to a cluster with another name or token. If this node belongs there, give it the same one, and an empty directory`;
+      return `${peer} belongs to a cluster with another name or token. That is harmless if its machine was reused. If the two belong together, find the node with the wrong token, give it the same one, and start it on a new data directory`;
     case "otherState":
       return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings`;
     case "otherCluster":
-      return `${peer} belongs to another cluster, which was founded separately`;
+      return `${peer} belongs to another cluster, which was founded separately. ${OWN_TOKEN}`;
     case "otherFounders":
       return `${peer} would found a cluster with other members or settings: all founders need the same list`;
     case "otherAddresses":

@@ -209,14 +209,14 @@ export class Routines {
   /**
    * Stops this server if most participants in its `zoo.cfg` belong to a different ensemble. That can happen when
    * several new servers start and reach no existing member. If they form a majority of the servers in their `zoo.cfg`,
-   * they create a second ensemble.
+   * they create a second ensemble. Admission does not stop that one (admission-A8), because this ensemble does not list its servers yet.
    */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
     const others = (this.host.node.standing?.peers ?? []).filter(({ objection }) => objection === "otherCluster");
     const strangers = participants.map(({ id }) => id).filter((id) => others.some(({ name }) => serverId(name) === id));
     if (strangers.length <= participants.length / 2) return;
-    const reason = `the servers ${strangers.join(", ")} have formed a different ensemble: stop them, delete their "quorate" directories, and start them after this server`;
+    const reason = `the servers ${strangers.join(", ")} have formed a different ensemble. If that was an accident, stop them, move their "quorate" directories away, and start them after this server. If theirs is the ensemble that you want, leave this server off: a new ensemble on reused machines needs its own QUORATE_CLUSTER_TOKEN`;
     this.options.onFatal(new ZooConfigError(reason));
   }
 

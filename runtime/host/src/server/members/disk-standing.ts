@@ -25,7 +25,7 @@ import {
   writeSmallFile,
 } from "@quorate/storage";
 
-import { HostError } from "../../core/errors.ts";
+import { DIVERGED, HostError } from "../../core/errors.ts";
 
 const JOINS = "JOINS";
 const INDEPENDENT = "INDEPENDENT";
@@ -104,6 +104,15 @@ export function rejectDirectory(dataDir: string, reason: string): HostError {
 export function rejectionOf(dataDir: string): string | undefined {
   const file = path.join(dataDir, REJECTED);
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
+}
+
+/** Returns the time of day, in milliseconds, at which data with writes that the cluster has lost was last set aside here. */
+export function divergedAt(dataDir: string): number | undefined {
+  const names = fs.existsSync(dataDir) ? fs.readdirSync(dataDir).toSorted() : [];
+  const last = names.findLast(
+    (name) => name.startsWith(SET_ASIDE) && rejectionOf(path.join(dataDir, name)) === DIVERGED,
+  );
+  return last === undefined ? undefined : Math.floor(fs.statSync(path.join(dataDir, last, REJECTED)).mtimeMs);
 }
 
 /**

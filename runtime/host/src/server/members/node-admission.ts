@@ -15,7 +15,7 @@ import {
 import type { Logger } from "@quorate/net/logging";
 import { diskError, type Wal } from "@quorate/storage";
 
-import { type HostError, REJOIN } from "../../core/errors.ts";
+import { DIVERGED, type HostError, OWN_TOKEN, REJOIN } from "../../core/errors.ts";
 import { ADMISSION, type AdmissionOptions, errorOf, HostedAdmission } from "../../core/hosted-admission.ts";
 import { checkRejoin, type Damage } from "../health/damage.ts";
 import type { NodeOptions } from "../node-options.ts";
@@ -167,11 +167,12 @@ export class NodeAdmission {
     if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
     if (verdict.type === "outdated") return undefined;
     if (verdict.type === "replaced") {
-      const reason = this.damage?.finding ?? "it was outdated, and the cluster has gone on without it";
-      return rejectDirectory(dataDir, reason);
+      const ban = this.damage === undefined ? readPage(dataDir)?.ban : undefined;
+      const reason = ban?.peer === name ? DIVERGED : "it was outdated, and the cluster has gone on without it";
+      return rejectDirectory(dataDir, this.damage?.finding ?? reason);
     }
     if (verdict.type === "superseded" && (!this.process!.standing!.hasServed || isUnused?.() === true)) {
-      const reason = `it has founded a cluster that nobody has used, but ${verdict.peer} belongs to an older one`;
+      const reason = `it has founded a cluster that nobody has used, but ${verdict.peer} belongs to an older one. ${OWN_TOKEN}`;
       return rejectDirectory(dataDir, reason);
     }
     return errorOf(verdict, name, REJOIN);

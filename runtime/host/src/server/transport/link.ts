@@ -412,7 +412,7 @@ export class Link {
       return false;
     }
     this.run = answer.identity.run;
-    this.lastError = "it answers, but one of the two has not been admitted to the cluster yet";
+    this.lastError = "it answers, but the two nodes have not accepted each other's disks";
     this.delivery = new Delivery();
     this.reportedAt = performance.now();
     this.unopened = setInterval(() => {

@@ -334,7 +334,7 @@ export class Transport {
       onMessage: (run, body) => this.receive(peer, gateOf(peer)?.run === run, body),
       onDown: (refused) => onPeer(peer, refused ? "unreachable" : "down"),
       onFault: (fault) => {
-        warnings.warn(peer, `cannot communicate with it at ${formatAddress(link.address)}: ${fault}`);
+        warnings.warn(peer, `this node cannot communicate with ${peer} at ${formatAddress(link.address)}: ${fault}`);
       },
       onRefused: (answer) => onRefused(peer, answer),
     });
