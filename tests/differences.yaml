@@ -113,6 +113,10 @@ etcd:
     original: serves again with a majority
     source: 3.5.16, measured
     quorate: "[serves again](../operating/backup.md#after-restoring-volume-snapshots) once every voter is up, under a new cluster id"
+  - case: a new cluster has the token and a machine of an old one, of which a member still runs
+    original: is founded
+    source: 3.5.16, measured
+    quorate: "joins the old cluster or stops, so it [needs its own token](../operating/deployment.md#a-second-cluster)"
   - case: a member of several that starts with an empty disk, without having been removed and added
     original: exits
     quorate: rejoins under its name and id, unless `QUORATE_REJOIN` is `false`
