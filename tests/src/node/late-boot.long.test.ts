@@ -35,7 +35,7 @@ async function fork(cluster: Cluster, isWitness: boolean): Promise<void> {
   for (const name of NAMES) copyDataDirectory(cluster.dataDir(name), snapshot(name));
   for (const name of NAMES) cluster.process(name).resume();
   // These restarts also give n3 a higher term than the others will reach.
-  for (let i = 0; isWitness && i < 2; i++) {
+  for (let i = 0; i < (isWitness ? 2 : 0); i++) {
     await cluster.killAll();
     await cluster.start(...NAMES);
     for (const name of EARLY) await until(async () => (await cluster.status("n3")).peers[name]);
