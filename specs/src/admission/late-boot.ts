@@ -40,14 +40,12 @@ export class LateBoot {
 
   onOutput({ volume, logs, settings }: Host, output: MachineOutput): void {
     if (this.discarded.has(volume)) return;
-    const { role, term, hasDiverged } = logs.get(1)!;
-    if (hasDiverged) this.run.mark("diverged");
+    const { role, term } = logs.get(1)!;
     if (output.type === "committed" && role === "leader") {
       for (const [i, entry] of output.entries.entries()) {
         if (entry.kind === "command" && entry.term === term) this.acknowledged.push({ index: output.index + i, entry });
       }
     } else if (output.type === "standing" && output.standing.verdict?.type === "resumes") {
-      if (this.acknowledged.length > 0) this.run.mark("fork-resumed");
       if (!this.holdsAcknowledged(volume)) this.fail(`the heir ${settings.name} lacks an acknowledged write`);
     }
   }

@@ -59,8 +59,6 @@ export const MARKS: readonly Mark[] = [
   { name: "rejoined-successor", text: "a wiped founder rejoins a cluster that was restored, recovered or resumed" },
   { name: "recovered", text: "a node finds that a recovered cluster has replaced its own" },
   { name: "resumes", text: "a cluster resumes after all volumes were rolled back" },
-  { name: "fork-resumed", text: "a cluster resumes after its rolled-back disks have acknowledged writes" },
-  { name: "diverged", text: "a leader contradicts the committed entries of a member that has booted late" },
   { name: "otherState", text: "a restored disk meets a node with another first state" },
   { name: "outdated", text: "a disk finds that it is outdated" },
   { name: "replaced", text: "a disk finds that every group has replaced it" },
