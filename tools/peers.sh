@@ -23,6 +23,7 @@ declare -A recipes=(
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
   [etcd-load]="etcd_load_from_source trixie $(git hash-object tests/go/etcd_load.go)" # For the table of faults.
   [etcd-tests]="etcd_tests_from_source bookworm"
+  [faketime]="from_debian_suite bookworm libfaketime" # Sets the clock of a database server.
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4 ws@8"
   [grpcurl]="from_conda grpcurl"
@@ -50,6 +51,7 @@ declare -A recipes=(
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
+  [postgres-14]="from_conda postgresql=14" # The oldest release that the client supports.
   [postgres-newest]="from_conda postgresql=18"
   [postgres-oldest]="from_conda postgresql=10 tzdata"
   [prometheus]="from_debian_suite bookworm prometheus"
@@ -63,6 +65,7 @@ declare -A recipes=(
   [subsquid]="from_npm @subsquid/evm-processor@1.27.3"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
+  [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
   [windows]="windows_node_under_wine 22"
   [zookeeper]="zookeeper_from_spark 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
@@ -70,7 +73,7 @@ declare -A recipes=(
 
 # These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
-on_request+=({mariadb,mysql,postgres}-{oldest,newest})
+on_request+=({mariadb,mysql,postgres}-{oldest,newest} postgres-14 verrou)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server iproute2 openssl procps serf

@@ -68,6 +68,8 @@ const ROWS = {
     ],
     env: { QUORATE_TEST_DATABASE: "mysql" },
   },
+  "oldest-postgres": onPostgres("postgres-14"),
+  "newest-postgres": onPostgres("postgres-newest"),
   // These rows run the services on consensus engines other than their default.
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS]),
   zab: onEngine("zab", ETCD_CLIENTS),
@@ -208,6 +210,18 @@ function partsOf(files) {
 
 function onEngine(engine, only) {
   return { command: "peers", kind: "clients", only, env: { QUORATE_TEST_ENGINE: engine } };
+}
+
+/** Runs the client's tests on another release of PostgreSQL than Debian's. */
+function onPostgres(peer) {
+  const prepare = () => void execFileSync("tools/peers.sh", [peer], { stdio: "inherit" });
+  return {
+    command: "peers",
+    kind: "clients",
+    only: ["client/dist/store/"],
+    env: { QUORATE_TEST_POSTGRES: peer },
+    prepare,
+  };
 }
 
 function installSite() {

@@ -51,6 +51,7 @@ const LAYERS = {
   "runtime/storage": ["kernel", "runtime/net"],
   "runtime/net": ["kernel"],
   "runtime/calls": ["kernel", "runtime/net"],
+  "runtime/postgres": ["kernel", "runtime/net", "runtime/calls"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
   "runtime/mesh": [
@@ -104,9 +105,18 @@ const LAYERS = {
     "services/zookeeper",
     "apps/server",
     "runtime/calls",
+    "runtime/postgres",
     "client",
   ],
-  client: ["kernel", "runtime/net", "runtime/grpc", "services/etcd", "services/zookeeper", "runtime/calls"],
+  client: [
+    "kernel",
+    "runtime/net",
+    "runtime/grpc",
+    "services/etcd",
+    "services/zookeeper",
+    "runtime/calls",
+    "runtime/postgres",
+  ],
   package: [
     "kernel",
     "protocols/*",
@@ -122,6 +132,7 @@ const LAYERS = {
     "services/etcd",
     "services/transactions",
     "apps/server",
+    "runtime/postgres",
     "client",
   ],
   bench: [

@@ -12,6 +12,8 @@
 import { atMost, hasCode, pause, QuorateError } from "@quorate/calls";
 import type { OptionNames } from "@quorate/kernel";
 
+import { NoCluster } from "./addresses.ts";
+import type { Clock } from "./clock.ts";
 import { lead, REFUSED_MS } from "./lead.ts";
 import { type Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } from "./lock.ts";
 import type { Schedule } from "./schedule.ts";
@@ -71,16 +73,7 @@ export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
   signal: true,
 };
 
-/**
- * Check the clock at least this often, because timers do not notice when the clock is set or the machine was suspended.
- */
-const MOST_PAUSE_MS = 1000;
 const RETRY_MS = 200;
-/**
- * A client asks for the lock a random moment after the due time, of at most this many milliseconds and a tenth of the period.
- * Otherwise the client whose clock is furthest ahead would run all jobs.
- */
-const SPREAD_MS = 100;
 
 /** Takes part in the schedule. Resolves once `locking.stop` has aborted and the last run has finished. */
 export async function every(locking: Locking, request: LockRequest, job: Job): Promise<void> {
@@ -98,7 +91,8 @@ class Scheduler {
   /** The key of the record of the last run. */
   private readonly key: string;
   private readonly refusals: Trouble;
-  private readonly joinedAt = Date.now();
+  private readonly clock: Clock;
+  private readonly joinedAt: number;
   /**
    * The last run that this client knows of. We keep it in memory because restoring the cluster from a backup may bring
    * back an older record.
@@ -115,6 +109,8 @@ class Scheduler {
     this.locking = locking;
     this.request = request;
     this.job = job;
+    this.clock = locking.clock;
+    this.joinedAt = this.clock.now();
     this.key = `${request.name}.schedule/last-run`;
     this.refusals = new Trouble(locking.logger, `the job ${request.name}`);
   }
@@ -148,9 +144,10 @@ class Scheduler {
         if (isRunning || this.isDue || this.isNewSchedule) return;
       }
       const due = firstDue(this.last, schedule);
-      const leftMs = due - Date.now();
-      const spreadMs = leftMs > MOST_PAUSE_MS ? 0 : share * Math.min(SPREAD_MS, (schedule.next(due) - due) / 10);
-      await pause(Math.max(0, Math.min(leftMs, MOST_PAUSE_MS)) + spreadMs, { signal });
+      const leftMs = due - this.clock.now();
+      const spreadMs =
+        leftMs > this.clock.mostPauseMs ? 0 : share * Math.min(this.clock.spreadMs, (schedule.next(due) - due) / 10);
+      await pause(Math.max(0, Math.min(leftMs, this.clock.mostPauseMs)) + spreadMs, { signal }, this.clock.timers);
     }
   }
 
@@ -171,12 +168,16 @@ class Scheduler {
       }
       if (!this.isDue) return;
     }
-    const run = repeated ?? claim(this.last, schedule);
+    const run = repeated ?? claim(this.last, schedule, this.clock.now());
     try {
       if (repeated === undefined) await this.save(lock, run);
       // The clock may have been set back while the record was being saved, and no run may begin before it is due.
-      while (run.due > Date.now() && !lock.signal.aborted) {
-        await pause(Math.min(run.due - Date.now(), MOST_PAUSE_MS), { signal: lock.signal });
+      while (run.due > this.clock.now() && !lock.signal.aborted) {
+        await pause(
+          Math.min(run.due - this.clock.now(), this.clock.mostPauseMs),
+          { signal: lock.signal },
+          this.clock.timers,
+        );
       }
       lock.signal.throwIfAborted();
       // The process may have been paused since the server accepted the record, and another client may be at work already.
@@ -209,11 +210,11 @@ class Scheduler {
     };
     this.runningDue = due;
     const running = runJob();
-    if (!(await atMost(maxRunMs, running))) {
+    if (!(await atMost(maxRunMs, running, this.clock.timers))) {
       const err = new QuorateError("lost", `${subject} has not ended within its maxRunMs of ${maxRunMs} ms`);
       limit.abort(err);
       logger.error({ err, ...facts }, `${err.message}; it runs again when it is next due`);
-      await atMost(this.request.lockDelayMs, running);
+      await atMost(this.request.lockDelayMs, running, this.clock.timers);
     }
     this.runningDue = undefined;
   }
@@ -223,9 +224,13 @@ class Scheduler {
     const { logger, wait } = this.locking;
     const { schedule } = this.job;
     const { name } = this.request;
-    for (let due = schedule.next(Date.now()); !signal.aborted;) {
-      if (Date.now() < due) {
-        await pause(Math.min(due - Date.now(), MOST_PAUSE_MS), { signal, isBackground: true });
+    for (let due = schedule.next(this.clock.now()); !signal.aborted;) {
+      if (this.clock.now() < due) {
+        await pause(
+          Math.min(due - this.clock.now(), this.clock.mostPauseMs),
+          { signal, isBackground: true },
+          this.clock.timers,
+        );
         continue;
       }
       const { runningDue } = this;
@@ -238,12 +243,12 @@ class Scheduler {
             : `its run for ${new Date(runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
         logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
       }
-      due = schedule.next(Date.now());
+      due = schedule.next(this.clock.now());
     }
   }
 
   private get isDue(): boolean {
-    return firstDue(this.last, this.job.schedule) <= Date.now();
+    return firstDue(this.last, this.job.schedule) <= this.clock.now();
   }
 
   private get isNewSchedule(): boolean {
@@ -293,7 +298,7 @@ class Scheduler {
       } catch (error) {
         const isRefused = error instanceof QuorateError && error.code === "refused";
         if (isRefused) this.refusals.failed(error);
-        else if (!hasCode(error, "unavailable", "conflict")) throw error;
+        else if (!hasCode(error, "unavailable", "conflict") || error instanceof NoCluster) throw error;
         await pause(isRefused ? REFUSED_MS : RETRY_MS, { signal });
       }
       signal.throwIfAborted();
@@ -308,8 +313,8 @@ function firstDue(last: LastRun | undefined, schedule: Schedule): number {
 }
 
 /** Returns the record of the run that is due now. If several due times have passed, it is the latest. */
-function claim(last: LastRun | undefined, schedule: Schedule): LastRun {
-  const due = Math.max(firstDue(last, schedule), schedule.latest(Date.now()));
+function claim(last: LastRun | undefined, schedule: Schedule, now: number): LastRun {
+  const due = Math.max(firstDue(last, schedule), schedule.latest(now));
   const between = last === undefined || last.due === due ? 0 : schedule.countBetween(last.due, due);
   // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by now.
   const owed = last?.state === "returned" ? last.missed + Number(last.due < due) : 0;

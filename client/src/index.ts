@@ -6,6 +6,7 @@ export {
   type QuorateErrorCode,
 } from "@quorate/calls";
 export type { Log as Logger } from "@quorate/net/log";
+export type { PostgresPool } from "@quorate/postgres";
 
 export { type Addresses, readAddresses } from "./addresses.ts";
 export { type ConnectionState } from "./connection-state.ts";
@@ -17,7 +18,8 @@ export { type ExclusiveOptions, type Lock, type LockOptions, processName, type T
 export { connect, type ConnectOptions, connectOver, Quorate } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";
 export { type CronSchedule, loadCron } from "./schedule.ts";
-export { type Change, type ClusterMember } from "./service.ts";
+export { type Change, type ClusterMember, type KeyChange, type Service } from "./service.ts";
+export { serviceAt } from "./services.ts";
 export { type LockStatus } from "./queue.ts";
 export { type Watch, type WatchOptions } from "./watch.ts";
 export { type Transaction } from "./writes.ts";

@@ -8,6 +8,7 @@
 
 import { Backoff, hasCode, type Limit, QuorateError, requestMs } from "@quorate/calls";
 
+import { NoCluster } from "./addresses.ts";
 import type { Place } from "./queue.ts";
 import type { LockRequest, Service } from "./service.ts";
 
@@ -62,7 +63,7 @@ export class Joins {
       for (const place of places.toSorted((a, b) => a!.token - b!.token)) calls.shift()!.resolve(place);
       const error: unknown = results.find((result) => result.status === "rejected")?.reason;
       if (calls.length === 0) continue;
-      if (hasCode(error, "unavailable", "lost")) {
+      if (hasCode(error, "unavailable", "lost") && !(error instanceof NoCluster)) {
         // The calls that have not been sent yet run out of time too, or each would wait for the timeouts of all before it.
         for (const call of [...calls, ...line.splice(0)]) {
           if (performance.now() < call.deadline) line.push(call);

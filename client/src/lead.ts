@@ -2,6 +2,7 @@
 
 import { hasCode, pause, type QuorateError } from "@quorate/calls";
 
+import { NoCluster } from "./addresses.ts";
 import { Holder, type Locking, type Lock } from "./lock.ts";
 import type { LockRequest } from "./service.ts";
 import { type Settled, settled } from "./settled.ts";
@@ -59,7 +60,7 @@ async function elected<T>(locking: Locking, request: LockRequest, work: Term<T>)
   } catch (error) {
     // These errors come from the election, because `settled` turns the work's own errors into values. After a lost
     // leadership we campaign again, so only the log can report what the work has thrown.
-    if (!hasCode(error, "lost", "unavailable")) throw error;
+    if (!hasCode(error, "lost", "unavailable") || error instanceof NoCluster) throw error;
     if (err !== undefined && !hasCode(err, "lost")) {
       logger.warn({ err }, `the leader of ${request.name} has thrown an error, and has lost its leadership`);
     }

@@ -9,11 +9,12 @@ import { atMost, CALL_OPTIONS, type CallOptions, LEAVE_MS, type Limit, QuorateEr
 import { checkFlag, checkText, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
+import type { Clock } from "./clock.ts";
 import type { Joins } from "./joins.ts";
 import { type Keys } from "./keys.ts";
 import type { Place } from "./queue.ts";
 import type { LockRequest, Service } from "./service.ts";
-import { LazyAbort, orAborted } from "./signals.ts";
+import { keepProcessRunning, LazyAbort, orAborted } from "./signals.ts";
 import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -97,6 +98,7 @@ export interface Locking {
   readonly service: Service;
   readonly joins: Joins;
   readonly logger: Log;
+  readonly clock: Clock;
   /** Ends the wait for the lock, because of the call's signal or timeout, or because the client is closing. */
   readonly wait: Limit;
   /** Asks running work to stop. A held lock is kept until the work has finished. */
@@ -114,7 +116,6 @@ export type ExclusiveOptions = Omit<LockOptions, "shared">;
 export const EXCLUSIVE_OPTIONS: OptionNames<ExclusiveOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
 
 const MOST_DELAY_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 /** Names this process for people who want to know who holds a lock. */
 export function processName(): string {
@@ -262,14 +263,6 @@ async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promis
     if (wait.failure === undefined) await atMost(LEAVE_MS, leaving);
     throw error;
   }
-}
-
-/**
- * Keeps Node from exiting until the timer is cleared. Leases and watches run in the background, so a call that waits for a lock, or a
- * leader that only waits for its signal, would otherwise leave Node with nothing to do, and its process would exit silently.
- */
-function keepProcessRunning(): NodeJS.Timeout {
-  return setInterval(() => {}, DAY_MS);
 }
 
 /**

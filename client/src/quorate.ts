@@ -1,4 +1,4 @@
-/** The client, which offers keys, watches, locks and leader election on top of Quorate, etcd or ZooKeeper. */
+/** The client, which offers keys, watches, locks and leader election on top of PostgreSQL, Quorate, etcd, ZooKeeper or memory. */
 
 import { setMaxListeners } from "node:events";
 
@@ -25,8 +25,10 @@ import {
   refuseOptions,
 } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
+import type { PostgresPool } from "@quorate/postgres";
 
 import { type Addresses, readAddresses } from "./addresses.ts";
+import { type Clock, REAL_CLOCK, TEST_CLOCK } from "./clock.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import type { Link } from "./etcd/endpoints.ts";
 import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
@@ -79,6 +81,11 @@ export interface ConnectOptions {
    * both fit. By default, warnings and errors are printed to the console.
    */
   readonly logger?: Log | undefined;
+  /**
+   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline. Set it to false for a managed service that hides its
+   * timeline, or keeps it in a failover. Every restart then counts as a failover, after which new locks wait for their `ttlMs`. Default true.
+   */
+  readonly useTimeline?: boolean | undefined;
 }
 
 const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
@@ -87,42 +94,52 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   password: true,
   timeoutMs: true,
   logger: true,
+  useTimeline: true,
 };
 export const TIMEOUT_MS = 10_000;
 
 /**
- * Creates a client for a cluster. The connection is opened on the first call.
- * @param addresses - `HOST:PORT` of one or more nodes, as an array or a comma-separated string. For a ZooKeeper
- *   ensemble, begin with `zookeeper://` and optionally end with a chroot such as `/app`. Default: `QUORATE_ENDPOINTS`,
- *   or else the cluster that `quorate up` runs on this machine.
+ * Creates a client. The connection is opened on the first call.
+ * @param addresses - Where the keys and locks are kept. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this
+ *   machine. If there is neither, every call fails at once.
+ *   - `postgres://USER:PASSWORD@HOST/DATABASE`, or a `pg.Pool`, with whose settings the client opens its own connections.
+ *   - `memory://NAME`, for unit tests. The clients of one process that use the same name share their keys and locks.
+ *   - `HOST:PORT` of one or more nodes of a cluster, as an array or a comma-separated string. For a ZooKeeper ensemble, begin with
+ *     `zookeeper://` and optionally end with a chroot such as `/app`.
  * @throws TypeError for an invalid address or an unknown option
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
  */
-export function connect(addresses?: string | readonly string[], options: ConnectOptions = {}): Quorate {
+export function connect(addresses?: string | readonly string[] | PostgresPool, options: ConnectOptions = {}): Quorate {
   return connectOver(undefined, addresses, options);
 }
 
 /** Works like {@link connect}, but the connections to etcd's API depend on `link`, so that a test cluster can break them. */
 export function connectOver(
   link: Link | undefined,
-  addresses: string | readonly string[] | undefined,
+  addresses: string | readonly string[] | PostgresPool | undefined,
   options: ConnectOptions = {},
 ): Quorate {
   checkOptionNames(options, CONNECT_OPTIONS);
-  const { tls, user, password, timeoutMs = TIMEOUT_MS, logger = consoleLog } = options;
+  const { tls, user, password, useTimeline, timeoutMs = TIMEOUT_MS, logger = consoleLog } = options;
   checkTls(tls);
   if (user !== undefined) checkText("user", user);
   // The message must not show the value, because it is a secret.
   if (password !== undefined && typeof password !== "string") throw new TypeError("password must be a string");
   checkTimeout(timeoutMs);
   checkLogger(logger);
+  if (useTimeline !== undefined) checkFlag("useTimeline", useTimeline);
   const cluster = readAddresses(addresses);
   if ((user === undefined) !== (password === undefined)) {
     throw new TypeError(user === undefined ? "password needs the user option" : "user needs the password option");
   }
   warnOfUnknownVariables(logger);
-  return new Quorate(serviceAt(cluster, { tls, user, password, timeoutMs, link }), timeoutMs, logger, cluster);
+  return new Quorate(
+    serviceAt(cluster, { tls, user, password, timeoutMs, useTimeline, link }),
+    timeoutMs,
+    logger,
+    cluster,
+  );
 }
 
 /**
@@ -139,6 +156,7 @@ export class Quorate {
   private readonly writes: Writes;
   private readonly joins: Joins;
   private readonly spans: Spans;
+  private readonly clock: Clock;
   /** The value of a lock whose caller gives none. */
   private readonly defaultValue: string;
   private readonly leases = new Set<Session>();
@@ -160,6 +178,7 @@ export class Quorate {
     this.logger = logger;
     this.timeoutMs = timeoutMs;
     this.spans = new Spans(addresses);
+    this.clock = addresses?.protocol === "memory" ? TEST_CLOCK : REAL_CLOCK;
     this.defaultValue = addresses === undefined ? "" : processName();
     setMaxListeners(0, this.closing.signal);
     this.service = service;
@@ -456,7 +475,7 @@ export class Quorate {
   }
 
   /**
-   * Lists the members of the cluster, with the URLs on which they serve clients.
+   * Lists the members of the cluster, with the URLs on which they serve clients. On PostgreSQL, these are the servers in the address.
    * @throws QuorateError `unavailable` if no node answers within `timeoutMs`.
    * @example
    * for (const { name, urls } of await q.members()) console.log(name, urls);
@@ -564,11 +583,11 @@ export class Quorate {
     const request = lockRequest(name, options, this.defaultValue);
     const { signal: stop } = this.closing;
     stop.throwIfAborted();
-    const wait = new Limit(options, { parent: stop, lock: name });
-    const { service, joins, logger } = this;
+    const wait = new Limit(options, { parent: stop, lock: name, timers: this.clock.timers });
+    const { service, joins, logger, clock } = this;
     const isDisconnected = (): boolean => this.isDisconnected;
     try {
-      return await this.track(use({ service, joins, logger, wait, stop, isDisconnected }, request));
+      return await this.track(use({ service, joins, logger, clock, wait, stop, isDisconnected }, request));
     } finally {
       wait.end();
     }

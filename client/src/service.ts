@@ -1,5 +1,5 @@
 /**
- * The interface between the client and a backend (etcd or ZooKeeper). The rest of the client is the same for
+ * The interface between the client and a backend (etcd, ZooKeeper, or a store in PostgreSQL or memory). The rest of the client is the same for
  * all of them.
  */
 

@@ -1,11 +1,13 @@
 /** Creates the backend that matches the protocol of the given addresses. */
 
 import type { ClientTls } from "@quorate/calls";
+import { type Server, withLogin } from "@quorate/postgres";
 
 import type { Addresses } from "./addresses.ts";
 import { deferredService } from "./deferred-service.ts";
 import type { Link } from "./etcd/endpoints.ts";
 import type { Service } from "./service.ts";
+import type { Store } from "./store/store.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
 export interface ServiceOptions {
@@ -13,11 +15,12 @@ export interface ServiceOptions {
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   readonly timeoutMs: number;
+  readonly useTimeline?: boolean | undefined;
   readonly link?: Link | undefined;
 }
 
 export function serviceAt(
-  { protocol, endpoints, isSecure, chroot }: Addresses,
+  { protocol, endpoints, isSecure, chroot, servers = [], isDefault }: Addresses,
   { user, password, timeoutMs, link, ...options }: ServiceOptions,
 ): Service {
   const tls = options.tls ?? (isSecure ? {} : undefined);
@@ -25,10 +28,38 @@ export function serviceAt(
   switch (protocol) {
     case "etcd": {
       // Reading the schemas of etcd's messages takes longer than loading all the rest of the client.
-      const loading = import("./etcd/etcd.ts").then(({ Etcd }) => new Etcd({ ...common, link }));
+      const loading = import("./etcd/etcd.ts").then(({ Etcd }) => new Etcd({ ...common, link, isDefault }));
       return deferredService(loading, true);
     }
     case "zookeeper":
       return new ZooKeeper({ ...common, chroot });
+    case "postgres": {
+      const logins = servers.map((server) => withLogin(server, common));
+      const useTimeline = options.useTimeline ?? servers.every(usesTimeline);
+      return serviceOn(
+        import("./store/postgres.ts").then(({ PostgresStore }) => new PostgresStore(logins, timeoutMs, useTimeline)),
+        timeoutMs,
+      );
+    }
+    case "memory":
+      return serviceOn(
+        import("./store/memory.ts").then(({ MemoryStore }) => new MemoryStore(endpoints[0]!)),
+        timeoutMs,
+      );
   }
+}
+
+function serviceOn(loading: Promise<Store>, timeoutMs: number): Service {
+  const both = Promise.all([import("./store/store-service.ts"), loading]);
+  return deferredService(
+    both.then(([{ StoreService }, store]) => new StoreService(store, timeoutMs)),
+    true,
+  );
+}
+
+/** Reads the `useTimeline` option from an address, where the `quorate` command can be given it too. */
+function usesTimeline(server: Server): boolean {
+  const [, value = "true"] = /[?&]use_timeline=([^&]*)/.exec(server.settings().connectionString ?? "") ?? [];
+  if (value !== "true" && value !== "false") throw new TypeError("use_timeline in the address must be true or false");
+  return value === "true";
 }

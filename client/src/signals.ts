@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 
-import { type CallOptions, detached, type Limit, limited } from "@quorate/calls";
+import { type CallOptions, detached, type Limit, limited, LONGEST_TIMER_MS } from "@quorate/calls";
 
 /** Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read. */
 export function withLimit<T>(
@@ -74,4 +74,12 @@ export class LazyAbort {
     // The application listens to this signal.
     if (controller !== undefined) detached(() => controller.abort(reason()));
   }
+}
+
+/**
+ * Keeps Node from exiting until the timer is cleared. Leases and watches run in the background, so a call that waits for a lock, or a
+ * leader that only waits for its signal, would otherwise leave Node with nothing to do, and its process would exit silently.
+ */
+export function keepProcessRunning(): NodeJS.Timeout {
+  return setInterval(() => {}, LONGEST_TIMER_MS);
 }

@@ -85,6 +85,9 @@ export class Spans {
 
 function attributesOf({ protocol, endpoints }: Addresses): Attributes {
   // A call may go to any of the endpoints, so we can name the server only if there is just one.
-  const server = endpoints.length === 1 ? parseAddress(endpoints[0]!) : undefined;
-  return { "db.system.name": protocol, ...(server && { "server.address": server.host, "server.port": server.port }) };
+  const server = endpoints.length === 1 && protocol !== "memory" ? parseAddress(endpoints[0]!) : undefined;
+  return {
+    "db.system.name": protocol === "postgres" ? "postgresql" : protocol,
+    ...(server && { "server.address": server.host, "server.port": server.port }),
+  };
 }

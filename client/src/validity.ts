@@ -3,8 +3,10 @@
  * lock's holder stops before its keys are deleted.
  */
 
-import { type CallOutcome, detached, QuorateError } from "@quorate/calls";
+import { type CallOutcome, QuorateError } from "@quorate/calls";
 import { checkWholeNumber } from "@quorate/kernel";
+
+import { LazyAbort } from "./signals.ts";
 
 /** The default TTL of locks and registrations. */
 const TTL_MS = 10_000;
@@ -16,14 +18,21 @@ const MOST_TTL_MS = 2_000_000_000;
 const CERTAIN = 0.9;
 
 export class Validity {
-  private readonly controller = new AbortController();
+  private readonly ending = new LazyAbort();
+  private readonly onEnd: (() => void) | undefined;
+  private hasEnded = false;
   /** When the validity ends, on the clock of `performance.now`. */
   private until = 0;
   private timer: NodeJS.Timeout | undefined;
 
+  /** @param onEnd - Called when {@link signal} would abort. It is much cheaper than a listener on that. */
+  constructor(onEnd?: () => void) {
+    this.onEnd = onEnd;
+  }
+
   /** Aborts when the session ends, or when it may have expired. */
   get signal(): AbortSignal {
-    return this.controller.signal;
+    return this.ending.signal;
   }
 
   /**
@@ -32,7 +41,7 @@ export class Validity {
    */
   get isCertain(): boolean {
     if (this.leftMs <= 0) this.end();
-    return !this.signal.aborted;
+    return !this.hasEnded;
   }
 
   get leftMs(): number {
@@ -41,16 +50,18 @@ export class Validity {
 
   /** Records that a server has renewed the session for `ttlMs`, counted from `askedAt`, when the request was sent. */
   renew(askedAt: number, ttlMs: number): void {
-    if (this.signal.aborted) return;
+    if (this.hasEnded) return;
     this.until = askedAt + ttlMs * CERTAIN;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.end(), Math.max(0, this.leftMs)).unref();
   }
 
   end(): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
     clearTimeout(this.timer);
-    // The application may listen to this signal, which is that of its lease.
-    detached(() => this.controller.abort(lostLease()));
+    this.ending.abort(lostLease);
+    this.onEnd?.();
   }
 }
 

@@ -23,7 +23,7 @@ import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
 import { type CallStatus, type Dial, GrpcConnection, type GrpcStream, type GrpcMethod } from "@quorate/grpc/client";
 
-import { adviceFor } from "../addresses.ts";
+import { adviceFor, NoCluster } from "../addresses.ts";
 import type { OnFailure } from "../service.ts";
 
 export interface EndpointsOptions {
@@ -36,6 +36,8 @@ export interface EndpointsOptions {
   readonly timeoutMs: number;
   /** Whether calls fail at once if no node accepts the first connection. Default: they wait for a node. */
   readonly failsFast?: boolean;
+  /** Whether the user gave no address. Calls then fail with {@link NoCluster} if all nodes refuse the first connection. */
+  readonly isDefault?: boolean | undefined;
   /** Opens connections in place of TCP and HTTP/2. Only the simulator sets it. */
   readonly dial?: Dial;
   /** Only a test cluster sets this, to cut a client off. */
@@ -117,6 +119,8 @@ export class Endpoints {
   /** Aborted to close all connections, including those that are being opened or have been retired. */
   private readonly closing = new AbortController();
   private wasConnected = false;
+  /** The default endpoints that have refused a connection since {@link NoCluster} was last thrown. */
+  private readonly absent = new Set<string>();
   /** Calls that must finish before the connection is closed. */
   private readonly finishing = new Set<Promise<unknown>>();
 
@@ -217,11 +221,15 @@ export class Endpoints {
   }
 
   private async open(endpoint: string): Promise<Route> {
-    const { tls, dial, link, failsFast = false } = this.options;
+    const { tls, dial, link, failsFast = false, isDefault = false } = this.options;
     const signal = link === undefined ? this.closing.signal : AbortSignal.any([this.closing.signal, link.signal]);
     const options = { tls, dial, timeoutMs: CONNECT_MS, signal };
     const connection = await GrpcConnection.open(endpoint, options).catch((error: unknown) => {
-      throw notConnected(endpoint, error, options, failsFast && !this.wasConnected);
+      const failure = notConnected(endpoint, error, options, failsFast && !this.wasConnected);
+      if (isDefault && !this.wasConnected && failure.type === "absent") this.absent.add(endpoint);
+      if (this.absent.size < this.options.endpoints.length) throw failure;
+      this.absent.clear();
+      throw new NoCluster();
     });
     this.wasConnected = true;
     const metadata = { ...REQUIRE_LEADER, ...(await this.logIn(connection)) };

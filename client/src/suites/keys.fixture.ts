@@ -6,8 +6,11 @@ import { test } from "node:test";
 import { connect, QuorateError } from "../index.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - The server's name, used in the test titles. */
-export function testKeys(server: string, start: StartServer): void {
+/**
+ * @param server - The server's name, used in the test titles.
+ * @param canBeDown - False for memory, where every address exists.
+ */
+export function testKeys(server: string, start: StartServer, canBeDown: boolean = true): void {
   test(`${server}: keys are written, read, listed and deleted`, async (t) => {
     const { client } = await start(t);
     const q = client();
@@ -89,6 +92,7 @@ export function testKeys(server: string, start: StartServer): void {
     assert.throws(() => connect("https://a:1,http://b:1"), /either/);
   });
 
+  if (!canBeDown) return;
   test(`${server}: a write to a cluster that is not there was never executed`, async (t) => {
     const { address, client } = await start(t);
     const [scheme] = /^(\w+:\/\/)?/.exec(address)!;

@@ -102,7 +102,8 @@ export function sharedZooKeeper(): StartServer {
   };
 }
 
-function serverAt(t: TestContext, address: string, stop: () => Promise<void>): Server {
+/** A server whose clients are closed after the test, before `stop` is called. */
+export function serverAt(t: TestContext, address: string, stop: () => Promise<void>): Server {
   const clients: Quorate[] = [];
   atEnd(t, async () => {
     await Promise.all(clients.map((client) => client.close()));

@@ -26,6 +26,7 @@ export {
   type LockStatus,
   type Logger,
   type OnChange,
+  type PostgresPool,
   Quorate,
   QuorateError,
   type QuorateErrorCode,

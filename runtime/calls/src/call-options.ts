@@ -6,6 +6,7 @@
 import { checkOptionNames, type OptionNames, shownValue } from "@quorate/kernel";
 
 import { type CallOutcome, QuorateError } from "./errors.ts";
+import type { Timers } from "./time.ts";
 
 /** The options of every call that waits. */
 export interface CallOptions {
@@ -103,13 +104,13 @@ export function waitFor<T>(
 }
 
 /** Waits for a promise for at most `ms`, as `close` does. Resolves to whether the promise was fulfilled in time. */
-export async function atMost(ms: number, promise: Promise<unknown>): Promise<boolean> {
+export async function atMost(ms: number, promise: Promise<unknown>, timers?: Timers): Promise<boolean> {
   let timer: ReturnType<typeof startTimer>;
-  const timeout = new Promise<boolean>((resolve) => (timer = startTimer(ms, () => resolve(false))));
+  const timeout = new Promise<boolean>((resolve) => (timer = startTimer(ms, () => resolve(false), timers)));
   try {
     return await Promise.race([promise.then(() => true), timeout]);
   } finally {
-    clearTimeout(timer);
+    (timers?.clearTimeout ?? clearTimeout)(timer);
   }
 }
 
@@ -117,6 +118,10 @@ export async function atMost(ms: number, promise: Promise<unknown>): Promise<boo
  * Like `setTimeout`, but a delay that is too long for a timer, such as `Infinity`, never ends. A deadline that has passed
  * gives a negative delay, which counts as 0, because newer versions of Node print a warning for it.
  */
-export function startTimer(ms: number, callback: () => void): ReturnType<typeof setTimeout> | undefined {
-  return ms > LONGEST_TIMER_MS ? undefined : setTimeout(callback, Math.max(0, ms));
+export function startTimer(
+  ms: number,
+  callback: () => void,
+  timers?: Timers,
+): ReturnType<typeof setTimeout> | undefined {
+  return ms > LONGEST_TIMER_MS ? undefined : (timers?.setTimeout ?? setTimeout)(callback, Math.max(0, ms));
 }

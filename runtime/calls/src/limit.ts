@@ -9,12 +9,15 @@
 import { atMost, CALL_OPTIONS, type CallOptions, cancelled, checkCall, startTimer } from "./call-options.ts";
 import { type CallOutcome, closed, hasCode, QuorateError } from "./errors.ts";
 import { NodeFailure } from "./failover.ts";
+import type { Timers } from "./time.ts";
 
 export interface LimitOptions {
   /** Another signal that ends the call, such as the client's own. The call rejects with its reason. */
   readonly parent?: AbortSignal | undefined;
   /** The name of the lock that the call waits for. Its requests do not count as writes, because it withdraws them. */
   readonly lock?: string | undefined;
+  /** The timers that measure the timeout, if they are not the real ones. */
+  readonly timers?: Timers | undefined;
   /** Creates the error for a timeout, if a service has its own subclass of `QuorateError`. */
   readonly late?: (code: "busy" | "unavailable", reason: string, outcome: CallOutcome) => QuorateError;
 }
@@ -70,7 +73,7 @@ export class Limit {
   private readonly controller = new AbortController();
   private readonly options: LimitOptions;
   private readonly given: AbortSignal | undefined;
-  private readonly timer: ReturnType<typeof startTimer>;
+  private timer: ReturnType<typeof startTimer>;
 
   /** Starts the timeout. The caller must call {@link end} afterwards. */
   constructor({ signal, timeoutMs }: CallOptions, options: LimitOptions = {}) {
@@ -78,7 +81,7 @@ export class Limit {
     this.timeoutMs = timeoutMs;
     this.options = options;
     this.given = signal;
-    this.timer = startTimer(timeoutMs ?? Infinity, () => this.stop(this.lateError()));
+    this.timer = startTimer(timeoutMs ?? Infinity, () => this.stop(this.lateError()), options.timers);
     for (const each of [signal, options.parent]) if (each !== undefined) listenersOf(each).add(this.onAbort);
     this.onAbort();
   }
@@ -123,7 +126,8 @@ export class Limit {
 
   /** Stops the timeout, but keeps obeying the signals. */
   endTimeout(): void {
-    clearTimeout(this.timer);
+    if (this.timer !== undefined) (this.options.timers?.clearTimeout ?? clearTimeout)(this.timer);
+    this.timer = undefined;
   }
 
   /** Removes the timer and the listeners. The signal no longer aborts after that. */

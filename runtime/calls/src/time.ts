@@ -1,5 +1,8 @@
 /** An abortable sleep, and exponential backoff between retries. */
 
+/** Timers to use in place of the real ones, to which the package's build binds `setTimeout`. With `globalThis`, a test can fake them. */
+export type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout">;
+
 export interface PauseOptions {
   /** Ends the pause early, without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -7,16 +10,17 @@ export interface PauseOptions {
   readonly isBackground?: boolean;
 }
 
-export function pause(ms: number, { signal, isBackground }: PauseOptions = {}): Promise<void> {
+export function pause(ms: number, { signal, isBackground }: PauseOptions = {}, timers?: Timers): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();
     const end = (): void => {
-      clearTimeout(timer);
+      (timers?.clearTimeout ?? clearTimeout)(timer);
       signal?.removeEventListener("abort", end);
       resolve();
     };
-    const timer = setTimeout(end, ms);
-    if (isBackground === true) timer.unref();
+    const timer = (timers?.setTimeout ?? setTimeout)(end, ms);
+    // In a test that imitates a browser, a timer is only a number.
+    if (isBackground === true && typeof timer === "object") timer.unref();
     signal?.addEventListener("abort", end, { once: true });
   });
 }

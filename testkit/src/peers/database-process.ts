@@ -35,6 +35,8 @@ const EXIT_MS = 20_000;
 
 export class DatabaseProcess {
   readonly directory: string;
+  /** More environment variables for the programs. */
+  readonly variables: Record<string, string> = {};
   private readonly identity: Identity;
   private child: ChildProcess | undefined;
 
@@ -48,16 +50,30 @@ export class DatabaseProcess {
 
   /** Runs a program of the server's package and waits for its end. @throws Error with its output */
   run(program: string, args: readonly string[]): void {
-    const options = { ...this.identity, cwd: this.directory, stdio: "pipe" } as const;
+    const options = {
+      ...this.identity,
+      cwd: this.directory,
+      env: { ...process.env, ...this.variables },
+      stdio: "pipe",
+    } as const;
     execFileSync(program, args, options);
   }
 
   start(program: string, args: readonly string[]): void {
     const log = fs.openSync(path.join(this.directory, "server.log"), "a");
-    const options = { ...this.identity, cwd: this.directory, stdio: ["ignore", log, log] as const };
+    const options = {
+      ...this.identity,
+      cwd: this.directory,
+      env: { ...process.env, ...this.variables },
+      stdio: ["ignore", log, log] as const,
+    };
     this.child = spawn(program, args, { ...options, stdio: [...options.stdio] });
     fs.closeSync(log);
     running.add(this);
+  }
+
+  get pid(): number | undefined {
+    return this.child?.pid;
   }
 
   get log(): string {

@@ -27,8 +27,9 @@ export class PgBouncer {
   /**
    * Starts PgBouncer and waits until it serves.
    * @param poolSize - Connections to each database. The default is PgBouncer's.
+   * @param more - Further lines for its configuration.
    */
-  async start(poolSize = 20): Promise<void> {
+  async start(poolSize = 20, more: readonly string[] = []): Promise<void> {
     const { hostname, port } = new URL(this.server.url);
     const { password } = this.server;
     const settings = [
@@ -42,8 +43,9 @@ export class PgBouncer {
       "auth_file = users",
       "pool_mode = transaction",
       `default_pool_size = ${poolSize}`,
+      ...more,
     ];
-    const files = { "pgbouncer.ini": settings.join("\n"), users: `"bank" "${password}"` };
+    const files = { "pgbouncer.ini": settings.join("\n"), users: `"bank" "${password}"\n"app" "${password}"` };
     for (const [name, text] of Object.entries(files)) {
       fs.writeFileSync(path.join(this.process.directory, name), `${text}\n`, { mode: 0o644 });
     }

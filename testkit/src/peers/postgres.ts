@@ -4,9 +4,11 @@
  */
 
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 
 import { ownAddress } from "../addresses.ts";
+import { until } from "../wait.ts";
 import { DatabaseProcess } from "./database-process.ts";
 import { peerFile } from "./installed.ts";
 
@@ -34,9 +36,23 @@ export class PostgresServer {
     return programs() !== undefined;
   }
 
-  constructor(host: string = ownAddress()) {
+  /** @param primary - A running server, of which this one becomes a streaming standby. */
+  constructor(host: string = ownAddress(), primary?: PostgresServer) {
     this.host = host;
     this.url = `postgres://bank@${host}:${PORT}/bank`;
+    this.process.variables["PGPASSWORD"] = PASSWORD;
+    if (primary !== undefined) {
+      this.process.run(this.program("pg_basebackup"), [
+        "-d",
+        primary.url,
+        "-D",
+        "data",
+        "-R",
+        "--checkpoint=fast",
+        "--no-sync",
+      ]);
+      return;
+    }
     const passwordFile = path.join(this.process.directory, "password");
     fs.writeFileSync(passwordFile, PASSWORD);
     const flags = ["-U", "bank", "--auth=scram-sha-256", "--encoding=UTF8", "--locale=C"];
@@ -68,6 +84,68 @@ export class PostgresServer {
       const { rowCount } = await client.query("SELECT FROM pg_database WHERE datname = 'bank'");
       if (rowCount === 0) await client.query("CREATE DATABASE bank");
       await client.end();
+    });
+  }
+
+  get pid(): number | undefined {
+    return this.process.pid;
+  }
+
+  get log(): string {
+    return this.process.log;
+  }
+
+  /** Runs SQL as the superuser, and returns the first value that its last statement selects. */
+  async sql(text: string, database: string = "bank"): Promise<unknown> {
+    const { default: pg } = await import("pg");
+    const client = new pg.Client({ host: this.host, port: PORT, user: "bank", password: PASSWORD, database });
+    await client.on("error", () => {}).connect();
+    try {
+      return [await client.query({ text, rowMode: "array" })].flat().at(-1)!.rows[0]?.[0];
+    } finally {
+      await client.end();
+    }
+  }
+
+  /** Creates a database that belongs to the ordinary role `app`, and returns that role's address for it, with the password. */
+  async addDatabase(name: string): Promise<string> {
+    if ((await this.sql("SELECT to_regrole('app')")) === null)
+      await this.sql(`CREATE ROLE app LOGIN PASSWORD '${PASSWORD}'`);
+    await this.sql(`CREATE DATABASE ${name} OWNER app`);
+    return `postgres://app:${PASSWORD}@${this.host}:${PORT}/${name}`;
+  }
+
+  /** Starts a synchronous standby of this running server. The caller must remove it. */
+  async addStandby(): Promise<PostgresServer> {
+    const standby = new PostgresServer(ownAddress(), this);
+    await standby.start();
+    await this.configure("synchronous_standby_names", "*");
+    await until(async () => (await this.sql("SELECT sync_state FROM pg_stat_replication")) === "sync");
+    return standby;
+  }
+
+  /** Changes a setting of the running server. */
+  async configure(name: string, value: string): Promise<void> {
+    await this.sql(`ALTER SYSTEM SET ${name} = '${value}'`);
+    await this.sql("SELECT pg_reload_conf()");
+    await until(async () => (await this.sql(`SHOW ${name}`)) === value);
+  }
+
+  /** Runs one of PostgreSQL's programs, such as `pg_dump`, as the superuser in the server's directory. */
+  run(program: string, ...args: readonly string[]): void {
+    this.process.run(this.program(program), ["-h", this.host, "-U", "bank", ...args]);
+  }
+
+  /** Sets the server's clock ahead of the real one, or behind it. The first call must come before the start. */
+  shiftClock(seconds: number): void {
+    const file = path.join(this.process.directory, "clock");
+    fs.writeFileSync(`${file}.new`, `${seconds < 0 ? "" : "+"}${seconds}\n`);
+    fs.renameSync(`${file}.new`, file);
+    Object.assign(this.process.variables, {
+      LD_PRELOAD: peerFile("faketime", `usr/lib/${os.machine()}-linux-gnu/faketime/libfaketime.so.1`),
+      FAKETIME_TIMESTAMP_FILE: file,
+      FAKETIME_NO_CACHE: "1",
+      FAKETIME_DONT_FAKE_MONOTONIC: "1",
     });
   }
 

@@ -1,0 +1,104 @@
+/** One client's part in one lock's queue: what it still has to tell the store, and which of its entries wait. sync.ts sends the requests. */
+
+import type { Place } from "../queue.ts";
+import type { Hex, NewEntry, QueueAnswer, QueueRequest } from "./store.ts";
+
+export interface Join {
+  readonly entry: NewEntry;
+  /** Gets the entry's token, or null if the lock is busy, and the time at which the request was sent. Returns the entry's place. */
+  readonly onAnswer: (token: number | null, askedAt: number) => Place | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+interface Leave {
+  /** Gets whether the entry was still valid. */
+  readonly onAnswer: (wasValid: boolean) => void;
+  /** Whether a request that got no answer may have removed the entry. A missing entry then proves nothing. */
+  mayBeGone: boolean;
+}
+
+/** Without hints, a waiter polls after this many milliseconds for each entry before it. */
+const TURN_MS = 4;
+/** The longest interval between two polls. */
+export const POLL_MS = 500;
+
+export class OwnQueue {
+  readonly name: Hex;
+  /** When the store has to be asked next, on the clock of `performance.now`. */
+  dueAt: number = Infinity;
+  /** The places that wait for their turn, by their ids, oldest first. */
+  readonly waiting: Map<string, Place> = new Map();
+  private readonly joins: Join[] = [];
+  private readonly leaves = new Map<string, Leave>();
+  private readonly cancels = new Set<string>();
+  /** Where the first waiter stood at the last answer, and since when. */
+  private position = { text: "", since: 0 };
+
+  constructor(name: Hex) {
+    this.name = name;
+  }
+
+  /** Whether there are entries to add or to remove. */
+  get hasChanges(): boolean {
+    return this.joins.length + this.leaves.size + this.cancels.size > 0;
+  }
+
+  join(join: Join): void {
+    this.joins.push(join);
+    this.dueAt = 0;
+  }
+
+  leave(id: string, onAnswer: Leave["onAnswer"]): void {
+    this.waiting.delete(id);
+    this.leaves.set(id, { onAnswer, mayBeGone: false });
+    this.dueAt = 0;
+  }
+
+  /** Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another. */
+  request(): QueueRequest {
+    this.dueAt = Infinity;
+    const [first] = this.waiting.values();
+    const join = this.joins.map(({ entry }) => entry);
+    return { name: this.name, leave: [...this.leaves.keys()], cancel: [...this.cancels], join, waiter: first?.token };
+  }
+
+  onAnswer(request: QueueRequest, answer: QueueAnswer, askedAt: number, hasHints: boolean): void {
+    const left = new Set(answer.left);
+    for (const id of request.cancel) this.cancels.delete(id);
+    for (const id of request.leave) {
+      const { onAnswer, mayBeGone } = this.leaves.get(id)!;
+      this.leaves.delete(id);
+      onAnswer(mayBeGone || left.has(id));
+    }
+    for (const [index, { onAnswer }] of this.joins.splice(0, request.join.length).entries()) {
+      const place = onAnswer(answer.tokens[index]!, askedAt);
+      if (place !== undefined) this.waiting.set(place.id, place);
+    }
+    for (const id of answer.holders) {
+      this.waiting.get(id)?.grant();
+      this.waiting.delete(id);
+    }
+    if (this.waiting.size > 0) this.dueAt = Math.min(this.dueAt, performance.now() + this.pauseMs(answer, hasHints));
+  }
+
+  /** Fails the joins, which their callers repeat with new ids. All removals are sent again. */
+  onFailure(request: QueueRequest, error: unknown, mayBeExecuted: boolean): void {
+    this.dueAt = 0;
+    if (mayBeExecuted) {
+      for (const { id } of request.join) this.cancels.add(id);
+      for (const id of request.leave) this.leaves.get(id)!.mayBeGone = true;
+    }
+    for (const { onError } of this.joins.splice(0)) onError(error);
+  }
+
+  /** Returns how long the waiters do not ask again. They poll often near the front of a queue that moves, and rarely otherwise. */
+  private pauseMs({ ahead, dueMs }: QueueAnswer, hasHints: boolean): number {
+    const [first] = this.waiting.keys();
+    // An entry that stays beyond its time is pinned by a transaction, and no hint announces the end of that.
+    const isPinned = dueMs !== null && dueMs <= 0;
+    const text = `${first} ${ahead} ${isPinned}`;
+    if (text !== this.position.text) this.position = { text, since: performance.now() };
+    const pollMs = Math.min(POLL_MS, Math.max(TURN_MS * (ahead + 1), (performance.now() - this.position.since) / 4));
+    return isPinned ? pollMs : Math.min(dueMs ?? Infinity, hasHints ? Infinity : pollMs);
+  }
+}

@@ -1,0 +1,439 @@
+/**
+ * The client's tables in PostgreSQL, and the functions that implement the operations of store.ts. The comments are part of the SQL,
+ * because teams read it in their migrations. docs/internals/tours/postgres-client.md explains the design.
+ */
+
+import type { Tables } from "@quorate/postgres";
+
+import { BROKEN_HINT, KEYS_HINT } from "./store.ts";
+
+export const SCHEMA = "quorate_client";
+/** The first half of our advisory locks' keys. Its bytes spell "QUOR". */
+const ADVISORY = 0x51554f52;
+/** A page ends after this many rows, or with the row that reaches this many bytes. */
+const PAGE = { rows: 2000, bytes: 2 ** 20 };
+
+/** Returns the statement that creates a function. `comment` says what the function does. */
+function define(comment: string, signature: string, body: string): string {
+  const lines = comment.replaceAll(/^ */gm, "-- ");
+  return `${lines}\nCREATE OR REPLACE FUNCTION ${SCHEMA}.${signature} LANGUAGE plpgsql AS $$\n${body.replaceAll(/^ {4}/gm, "")} $$`;
+}
+
+/** A repeated `CREATE INDEX IF NOT EXISTS` would lock the table, so we look for the index ourselves. */
+function index(name: string, definition: string): string {
+  return `DO $$ BEGIN IF to_regclass('${SCHEMA}.${name}') IS NULL THEN\n  CREATE INDEX ${name} ON ${SCHEMA}.${definition};\nEND IF; END $$`;
+}
+
+const TABLES = [
+  `-- The server on which the tables were last used. There is one row, which the first client inserts.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.server (
+  one int PRIMARY KEY DEFAULT 1, started timestamptz NOT NULL, timeline text, written_by xid NOT NULL, failed_over timestamptz)`,
+  `-- The current revision, and the oldest one that can be read. Writers lock this one row, so that revisions commit in order.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.head (one int PRIMARY KEY DEFAULT 1, revision bigint NOT NULL, compacted bigint NOT NULL)`,
+  `-- The revisions between kept and resumed were skipped. A client that knows one of them has seen a write that was lost.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.gaps (kept bigint NOT NULL, resumed bigint PRIMARY KEY)`,
+  `CREATE TABLE IF NOT EXISTS ${SCHEMA}.keys (key bytea PRIMARY KEY, value bytea NOT NULL, revision bigint NOT NULL, lease uuid)`,
+  `-- The recent changes of keys. Watches read the new values, and a read at an earlier revision reads the old ones.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.changes (
+  revision bigint, n bigint, key bytea NOT NULL, value bytea, old_value bytea, old_revision bigint,
+  at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (revision, n))`,
+  `-- A lease without a name owns keys. One with a name is an entry in that lock's queue, where it stays for its delay after it has expired.
+-- A ttl of zero marks a lease that was ended on purpose.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.leases (
+  id uuid PRIMARY KEY, ttl interval NOT NULL, expires timestamptz NOT NULL, delay interval,
+  name bytea, token bigint, permits bigint, is_shared boolean, value bytea)
+  WITH (vacuum_truncate = false)`,
+  `CREATE SEQUENCE IF NOT EXISTS ${SCHEMA}.tokens`,
+  index("keys_by_lease", "keys (lease) WHERE lease IS NOT NULL"),
+  index("queues", "leases (name, token) WHERE name IS NOT NULL"),
+  index("semaphores", "leases (name, permits) WHERE permits > 1"),
+  index("leases_by_expiry", "leases (expires) WHERE name IS NULL"),
+];
+
+const KEYS = [
+  define(
+    "Whether a revision can still be read. Ask after the read, because a writer may remove history at any time.",
+    "has_revision(wanted bigint) RETURNS boolean",
+    `BEGIN
+      RETURN (SELECT wanted BETWEEN compacted AND revision FROM head) AND NOT EXISTS (SELECT FROM gaps WHERE kept < wanted AND wanted < resumed);
+    END`,
+  ),
+  define(
+    "Reads one page of keys. A key that has changed since the revision is taken from the history.",
+    "read(request jsonb) RETURNS json",
+    `DECLARE
+      low bytea := decode(request->>'from', 'hex'); high bytea := decode(request->>'to', 'hex');
+      wanted bigint := coalesce((request->>'revision')::bigint, (SELECT revision FROM head));
+      item record; items json[] := '{}'; bytes int := 0; rest json;
+    BEGIN
+      FOR item IN
+        (SELECT key, value, revision FROM keys WHERE key >= low AND key < high AND revision <= wanted ORDER BY key LIMIT ${PAGE.rows + 1})
+        UNION ALL SELECT key, old_value, old_revision FROM changes WHERE revision > wanted AND old_revision <= wanted AND key >= low AND key < high
+        ORDER BY key
+      LOOP
+        IF cardinality(items) = ${PAGE.rows} OR bytes >= ${PAGE.bytes} THEN
+          rest := json_build_object('from', encode(item.key, 'hex'), 'revision', wanted);
+          EXIT;
+        END IF;
+        items := array_append(items, json_build_array(encode(item.key, 'hex'), encode(item.value, 'hex'), item.revision));
+        bytes := bytes + length(item.key) + length(item.value);
+      END LOOP;
+      IF NOT has_revision(wanted) THEN RETURN '"compacted"'; END IF;
+      RETURN json_build_object('revision', wanted, 'rows', items, 'next', rest);
+    END`,
+  ),
+  define(
+    "Reads one page of changes. A page may end within a revision, and the next one then begins at its change number n.",
+    "changes(request jsonb) RETURNS json",
+    `DECLARE
+      low bytea := decode(request->>'from', 'hex'); high bytea := decode(request->>'to', 'hex');
+      latest bigint := (SELECT revision FROM head); seen bigint := coalesce((request->>'after')::bigint, latest);
+      first_n bigint := coalesce((request->>'n')::bigint, 0);
+      item record; items json[] := '{}'; bytes int := 0; rest json;
+    BEGIN
+      FOR item IN SELECT key, value, revision, n FROM changes
+        WHERE (revision, n) >= (seen + 1, first_n) AND revision <= latest AND key >= low AND key < high ORDER BY revision, n LIMIT ${PAGE.rows + 1}
+      LOOP
+        IF cardinality(items) = ${PAGE.rows} OR bytes >= ${PAGE.bytes} THEN
+          latest := item.revision - 1;
+          rest := json_build_object('after', latest, 'n', item.n);
+          EXIT;
+        END IF;
+        items := array_append(items, json_build_array(encode(item.key, 'hex'), encode(item.value, 'hex'), item.revision));
+        bytes := bytes + length(item.key) + coalesce(length(item.value), 0);
+      END LOOP;
+      IF NOT has_revision(seen) OR (first_n > 0 AND NOT has_revision(seen + 1)) THEN RETURN '"compacted"'; END IF;
+      RETURN json_build_object('revision', latest, 'rows', items, 'next', rest);
+    END`,
+  ),
+  define(
+    "Lists the keys that have changed. After a gap it gives no list, because each watch has to check its own revision.",
+    "touched(request jsonb) RETURNS json",
+    `DECLARE
+      seen bigint := request->>'after'; latest bigint := (SELECT revision FROM head);
+      names text[] := ARRAY(SELECT encode(key, 'hex') FROM changes WHERE revision > seen AND revision <= latest LIMIT 500);
+    BEGIN
+      IF cardinality(names) = 500 OR NOT has_revision(seen) OR EXISTS (SELECT FROM gaps WHERE resumed > seen) THEN names := NULL; END IF;
+      RETURN json_build_object('revision', latest, 'keys', names);
+    END`,
+  ),
+  define(
+    "Removes the history up to a revision. The caller has locked the head.",
+    "compact(through bigint) RETURNS void STRICT",
+    `BEGIN
+      DELETE FROM changes WHERE revision > (SELECT compacted FROM head) AND revision <= through;
+      DELETE FROM gaps WHERE resumed <= through;
+      UPDATE head SET compacted = through;
+    END`,
+  ),
+  define(
+    `Completes a revision with this number of changes. The caller has locked the head.
+    Each writer removes more of the old history than it has added, so the table stays bounded without a background job.`,
+    "publish(latest bigint, added bigint) RETURNS void",
+    `DECLARE oldest bigint;
+    BEGIN
+      UPDATE head SET revision = latest RETURNING compacted INTO oldest;
+      PERFORM pg_notify('${SCHEMA}', '${KEYS_HINT}'), compact(max(revision))
+        FROM (SELECT revision, at FROM changes WHERE revision > oldest AND revision < latest ORDER BY revision LIMIT added + 50) AS early
+        WHERE at NOT BETWEEN now() - interval '10 minutes' AND now() + interval '10 minutes';
+    END`,
+  ),
+  define(
+    "Applies changes as one revision, if their conditions hold.",
+    "commit(request jsonb) RETURNS json",
+    `DECLARE
+      latest bigint; owned_by uuid := request->>'owner'; needed uuid := coalesce((request->>'holder')::uuid, owned_by);
+      item jsonb; new_key bytea; new_value bytea; former record; added bigint := 0; deleted bigint := 0; counted bigint;
+    BEGIN
+      SELECT revision INTO STRICT latest FROM head FOR UPDATE;
+      IF needed IS NOT NULL AND NOT pin(needed) THEN RETURN '{"type":"lost"}'; END IF;
+      IF EXISTS (SELECT FROM jsonb_array_elements(request->'conditions') AS c
+        WHERE (c->>'revision')::bigint <> coalesce((SELECT revision FROM keys WHERE key = decode(c->>'key', 'hex')), 0))
+      THEN RETURN '{"type":"conflict"}'; END IF;
+      FOR item IN SELECT jsonb_array_elements(request->'changes') LOOP
+        new_key := decode(item->>'key', 'hex');
+        new_value := decode(item->>'value', 'hex');
+        IF new_key IS NOT NULL THEN
+          added := added + 1;
+          SELECT value, revision INTO former FROM keys WHERE key = new_key;
+          INSERT INTO changes VALUES (latest + 1, added, new_key, new_value, former.value, former.revision);
+          INSERT INTO keys VALUES (new_key, new_value, latest + 1, owned_by)
+            ON CONFLICT (key) DO UPDATE SET value = new_value, revision = latest + 1, lease = owned_by;
+        ELSE
+          WITH gone AS (DELETE FROM keys WHERE key >= decode(item->>'from', 'hex') AND key < decode(item->>'to', 'hex') RETURNING *)
+            INSERT INTO changes SELECT latest + 1, added + row_number() OVER (ORDER BY key), key, NULL, value, revision FROM gone;
+          GET DIAGNOSTICS counted = ROW_COUNT;
+          added := added + counted;
+          deleted := deleted + counted;
+        END IF;
+      END LOOP;
+      IF added > 0 THEN
+        latest := latest + 1;
+        PERFORM publish(latest, added);
+      END IF;
+      RETURN json_build_object('type', 'committed', 'revision', latest, 'deleted', deleted);
+    END`,
+  ),
+  define(
+    "Creates a lease for keys. A repeated request creates a second one, which has no keys and expires.",
+    "lease(request jsonb) RETURNS json",
+    `DECLARE new_id uuid := gen_random_uuid(); new_ttl interval := (request->>'ttlMs')::bigint * interval '1 ms';
+    BEGIN
+      INSERT INTO leases VALUES (new_id, new_ttl, clock_timestamp() + new_ttl);
+      RETURN to_json(new_id);
+    END`,
+  ),
+  define(
+    "Ends a lease for keys, and all such leases that have expired, and deletes their keys.",
+    "revoke(revoked uuid) RETURNS json",
+    `DECLARE latest bigint; ended uuid[]; counted bigint;
+    BEGIN
+      SELECT revision INTO STRICT latest FROM head FOR UPDATE;
+      DELETE FROM leases WHERE id = revoked;
+      WITH gone AS (DELETE FROM leases WHERE name IS NULL AND expires <= now() RETURNING id) SELECT array_agg(id) || revoked INTO ended FROM gone;
+      WITH gone AS (DELETE FROM keys WHERE lease = ANY (ended) AND lease IS NOT NULL RETURNING *)
+        INSERT INTO changes SELECT latest + 1, row_number() OVER (ORDER BY key), key, NULL, value, revision FROM gone;
+      GET DIAGNOSTICS counted = ROW_COUNT;
+      IF counted > 0 THEN PERFORM publish(latest + 1, counted); END IF;
+      RETURN 'null';
+    END`,
+  ),
+];
+
+const LOCKS = [
+  define(
+    `Whether a lease is valid and, if it is in a queue, holds the lock. If so, nobody can delete it until this transaction ends.
+    This kind of row lock does not keep the lease from being renewed or broken.`,
+    "pin(wanted uuid) RETURNS boolean",
+    `DECLARE own record;
+    BEGIN
+      SELECT name, token, permits, is_shared INTO own FROM leases WHERE id = wanted AND ttl > '0' AND expires > clock_timestamp() FOR KEY SHARE;
+      RETURN FOUND AND NOT EXISTS (
+        SELECT FROM leases WHERE name = own.name AND token < own.token AND NOT (is_shared AND own.is_shared) OFFSET own.permits - 1);
+    END`,
+  ),
+  define(
+    "For the application's transactions. It fails if the lock is lost, and otherwise keeps the next holder out until the transaction ends.",
+    `fence(lock_name text, lock_token bigint) RETURNS boolean SET search_path = ${SCHEMA}, pg_temp`,
+    `BEGIN
+      IF pin((SELECT id FROM leases WHERE name = convert_to(lock_name, 'UTF8') AND token = lock_token)) THEN RETURN true; END IF;
+      RAISE 'the lock % is lost', lock_name USING ERRCODE = 'QR001';
+    END`,
+  ),
+  define(
+    "The advisory lock under which a queue changes. There are few of them, because the server's lock table is small.",
+    "latch(hex_name text) RETURNS int IMMUTABLE",
+    `BEGIN RETURN hashtext(hex_name) & 1023; END`,
+  ),
+  define(
+    `Removes and adds entries of one queue, and finds its holders. The advisory lock makes tokens commit in their order, so that no entry
+    ever appears before a holder. An entry that a transaction has pinned is never waited for. It stays in the queue until a later call.`,
+    "queue(request jsonb, failed_over timestamptz) RETURNS json",
+    `DECLARE
+      wanted bytea := decode(request->>'name', 'hex'); waiter bigint := request->>'waiter';
+      item jsonb; entry record; entry_id uuid; new_ttl interval; new_token bigint; was_valid boolean;
+      left_ids uuid[] := '{}'; new_tokens bigint[] := '{}'; holders uuid[] := '{}'; ahead int := 0; due timestamptz;
+      removed int := 0; passed int := 0; passed_exclusive int := 0; rivals int; most_permits bigint;
+    BEGIN
+      PERFORM pg_advisory_xact_lock(${ADVISORY}, latch(request->>'name'));
+      FOR i IN 0 .. jsonb_array_length(request->'cancel') - 1 LOOP
+        -- This row belongs to no queue. It occupies the id for a day, so that a late request cannot add the entry.
+        INSERT INTO leases VALUES ((request->'cancel'->>i)::uuid, '0', now(), '1 day', '')
+          ON CONFLICT (id) DO UPDATE SET ttl = '0', name = '';
+        removed := removed + 1;
+      END LOOP;
+      FOR i IN 0 .. jsonb_array_length(request->'leave') - 1 LOOP
+        entry_id := request->'leave'->>i;
+        SELECT ttl > '0' INTO was_valid FROM leases WHERE id = entry_id FOR UPDATE SKIP LOCKED;
+        IF FOUND THEN
+          DELETE FROM leases WHERE id = entry_id;
+        ELSE
+          UPDATE leases SET ttl = '0', expires = now(), delay = '0' FROM leases AS former
+            WHERE leases.id = entry_id AND former.id = entry_id RETURNING former.ttl > '0' INTO was_valid;
+        END IF;
+        IF was_valid THEN left_ids := left_ids || entry_id; END IF;
+        removed := removed + 1;
+      END LOOP;
+      FOR i IN 0 .. jsonb_array_length(request->'join') - 1 LOOP
+        item := request->'join'->i;
+        new_token := NULL;
+        new_ttl := (item->>'ttlMs')::bigint * interval '1 ms';
+        <<joining>> BEGIN
+          IF (item->>'ifFree')::boolean THEN
+            FOR entry IN SELECT id FROM leases WHERE name = wanted AND NOT (is_shared AND (item->>'isShared')::boolean) ORDER BY token LOOP
+              EXIT joining WHEN NOT reap(entry.id);
+            END LOOP;
+          END IF;
+          INSERT INTO leases VALUES ((item->>'id')::uuid, new_ttl, clock_timestamp() + new_ttl, (item->>'delayMs')::int * interval '1 ms', wanted,
+            nextval('tokens'), (item->>'permits')::bigint, (item->>'isShared')::boolean, decode(item->>'value', 'hex'))
+            RETURNING token INTO new_token;
+        END;
+        new_tokens := new_tokens || new_token;
+        waiter := least(waiter, new_token);
+      END LOOP;
+
+      FOR entry IN SELECT id, token, permits, is_shared, ttl, expires, delay FROM leases WHERE name = wanted ORDER BY token LOOP
+        IF entry.expires + entry.delay <= clock_timestamp() AND reap(entry.id) THEN
+          removed := removed + 1;
+          CONTINUE;
+        END IF;
+        due := least(due, entry.expires + entry.delay);
+        rivals := CASE WHEN entry.is_shared THEN passed_exclusive ELSE passed END;
+        IF rivals >= entry.permits THEN
+          -- The first waiter behind a pinned entry has to poll, because nobody announces the end of that transaction.
+          IF removed > 0 AND most_permits IS NULL AND due <= clock_timestamp() THEN PERFORM pg_notify('${SCHEMA}', entry.id::text); END IF;
+          IF most_permits IS NULL THEN
+            SELECT coalesce(max(permits), 1) INTO most_permits FROM leases WHERE name = wanted AND permits > 1;
+          END IF;
+          IF entry.token < waiter AND ahead < 50 THEN ahead := ahead + 1;
+          ELSE EXIT WHEN passed_exclusive + (NOT entry.is_shared)::int >= most_permits;
+          END IF;
+        ELSIF failed_over + entry.ttl + entry.delay > clock_timestamp() THEN
+          -- The former primary may have granted this lock to a holder of which this server has never heard.
+          due := least(due, failed_over + entry.ttl + entry.delay);
+        ELSIF entry.ttl > '0' AND entry.expires > clock_timestamp() THEN
+          IF entry.token >= waiter THEN holders := holders || entry.id; END IF;
+          IF rivals + removed >= entry.permits AND entry.token IS DISTINCT FROM waiter THEN PERFORM pg_notify('${SCHEMA}', entry.id::text); END IF;
+        END IF;
+        passed := passed + 1;
+        IF NOT entry.is_shared THEN passed_exclusive := passed_exclusive + 1; END IF;
+      END LOOP;
+      RETURN json_build_object('left', left_ids, 'tokens', new_tokens, 'holders', holders, 'ahead', ahead,
+        'dueMs', 1000 * date_part('epoch', due - clock_timestamp()));
+    END`,
+  ),
+  define(
+    "Deletes an entry whose time is over, unless it is pinned. Returns whether it has deleted it.",
+    "reap(wanted uuid) RETURNS boolean",
+    `BEGIN
+      DELETE FROM leases WHERE id = (SELECT id FROM leases WHERE id = wanted AND expires + delay <= clock_timestamp() FOR UPDATE SKIP LOCKED);
+      RETURN FOUND;
+    END`,
+  ),
+  define(
+    "Serves all locks and leases of one client. It takes the advisory locks in a fixed order, so that two clients cannot deadlock.",
+    "sync(request jsonb, failed_over timestamptz) RETURNS json",
+    `DECLARE answers json; renewed uuid[]; key_news json;
+    BEGIN
+      SELECT json_object_agg(item->>'name', queue(item, failed_over)) INTO answers
+        FROM (SELECT item FROM jsonb_array_elements(request->'queues') AS item ORDER BY latch(item->>'name')) AS sorted;
+      IF request->'renew' <> '[]' THEN
+        WITH done AS (
+          UPDATE leases SET expires = clock_timestamp() + ttl
+          WHERE id = ANY (ARRAY(SELECT jsonb_array_elements_text(request->'renew')::uuid)) AND ttl > '0' AND expires > clock_timestamp() RETURNING id)
+        SELECT array_agg(id) INTO renewed FROM done;
+      END IF;
+      IF (request->>'sweeps')::boolean THEN
+        PERFORM reap(id) FROM leases WHERE name IS NOT NULL AND expires + delay < now() - interval '1 minute' LIMIT 10000;
+      END IF;
+      IF (request->>'isWatching')::boolean THEN
+        SELECT json_build_object('revision', (SELECT revision FROM head), 'dueMs', 1000 * date_part('epoch', min(expires) - clock_timestamp()))
+          INTO key_news FROM leases WHERE name IS NULL;
+      END IF;
+      RETURN json_build_object('queues', coalesce(answers, '{}'), 'renewed', coalesce(renewed, '{}'), 'keys', key_news);
+    END`,
+  ),
+  define(
+    `Lists the entries of the locks in a range. It first deletes those whose time is over, and then returns NULL to be called again.`,
+    "locks(request jsonb) RETURNS json",
+    `DECLARE low bytea := decode(request->>'from', 'hex'); high bytea := decode(request->>'to', 'hex');
+    BEGIN
+      IF (SELECT bool_or(reap(id)) FROM leases WHERE name >= low AND name < high AND expires + delay <= now()) THEN RETURN NULL; END IF;
+      RETURN (SELECT coalesce(json_agg(json_build_object('id', id, 'name', encode(name, 'hex'), 'token', token, 'value', encode(value, 'hex'),
+        'permits', permits, 'isShared', is_shared, 'isBroken', ttl = '0' OR expires <= now())), '[]')
+        FROM leases WHERE name >= low AND name < high AND name <> '');
+    END`,
+  ),
+  define(
+    "Lets the entries of a lock's holders expire, and tells all clients.",
+    "break(request jsonb) RETURNS json",
+    `DECLARE holders json := queue(request || '{"cancel":[],"leave":[],"join":[],"waiter":0}', NULL)->'holders';
+    BEGIN
+      UPDATE leases SET ttl = '0', expires = clock_timestamp() WHERE id = ANY (ARRAY(SELECT json_array_elements_text(holders)::uuid));
+      PERFORM pg_notify('${SCHEMA}', '${BROKEN_HINT}');
+      RETURN to_json(json_array_length(holders));
+    END`,
+  ),
+];
+
+const ENTRANCE = [
+  define(
+    "The timeline, which changes when a standby is promoted. pg_control_checkpoint() would report that only after a checkpoint.",
+    "timeline() RETURNS text",
+    `BEGIN
+      RETURN left(pg_walfile_name(pg_current_wal_lsn()), 8);
+    EXCEPTION WHEN OTHERS THEN
+      RAISE 'the server does not show its timeline, which tells a restart from a failover (%): to treat every restart as a failover, pass the option useTimeline: false, or add use_timeline=false to the address', SQLERRM;
+    END`,
+  ),
+  define(
+    `Adopts the tables at first use, and after a restart, a failover or a restore. A row that was copied from a dump has a new xmin.
+    The last writes may be missing, so tokens and revisions jump to the clock in microseconds, which is ahead of all that were issued.`,
+    "adopt(current_timeline text) RETURNS void",
+    `DECLARE former record; jump bigint := 1e6 * date_part('epoch', clock_timestamp());
+    BEGIN
+      PERFORM pg_advisory_xact_lock(${ADVISORY}, -1);
+      SELECT *, xmin = written_by AS is_original INTO former FROM server;
+      IF former.started = pg_postmaster_start_time() AND former.is_original THEN RETURN; END IF;
+      IF FOUND AND (former.is_original AND former.timeline = current_timeline) IS NOT TRUE THEN former.failed_over := clock_timestamp(); END IF;
+      DELETE FROM server;
+      INSERT INTO server VALUES (1, pg_postmaster_start_time(), current_timeline, pg_current_xact_id()::xid, former.failed_over);
+      PERFORM setval('tokens', greatest(jump, nextval('tokens')));
+      INSERT INTO head VALUES (1, 0, 0) ON CONFLICT DO NOTHING;
+      INSERT INTO gaps SELECT revision, jump FROM head WHERE revision < jump;
+      UPDATE head SET revision = greatest(revision, jump);
+      PERFORM compact((SELECT resumed FROM gaps ORDER BY resumed DESC OFFSET 100 LIMIT 1));
+      -- Nobody could renew during the outage, and this server may have another clock.
+      UPDATE leases SET expires = clock_timestamp() + ttl WHERE ttl > '0';
+    END`,
+  ),
+  define(
+    `The one function that the client calls. If other work has to be done first, it does only that, and returns NULL to be called again.
+    So no locks are held while a large answer travels to a client that may be frozen.
+    The planner's settings keep each statement on its index, because these tables can grow a thousandfold between two ANALYZEs.`,
+    `call(client_version int, use_timeline boolean, operation text, request jsonb) RETURNS json
+  SET search_path = ${SCHEMA}, pg_temp SET lock_timeout = '2s'
+  SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`,
+    `DECLARE current_timeline text; last_failover timestamptz; ignored text;
+    BEGIN
+      IF client_version <> ${SCHEMA}.version() THEN
+        RAISE 'the tables in ${SCHEMA} have version %, but this release of Quorate needs version %', ${SCHEMA}.version(), client_version;
+      END IF;
+      IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
+      -- These two settings must last until the commit, which those in the declaration of a function do not.
+      IF current_setting('synchronous_commit') IN ('off', 'local') THEN ignored := set_config('synchronous_commit', 'on', true); END IF;
+      IF current_setting('client_min_messages') = 'error' THEN ignored := set_config('client_min_messages', 'warning', true); END IF;
+      IF use_timeline THEN current_timeline := timeline(); END IF;
+      SELECT failed_over INTO last_failover FROM server WHERE started = pg_postmaster_start_time() AND xmin = written_by;
+      IF NOT FOUND THEN
+        PERFORM adopt(current_timeline);
+        RETURN NULL;
+      END IF;
+      CASE operation
+        WHEN 'sync' THEN RETURN sync(request, last_failover);
+        WHEN 'locks' THEN RETURN locks(request);
+        WHEN 'break' THEN RETURN break(request);
+        WHEN 'revoke' THEN RETURN revoke((request->>'id')::uuid);
+        ELSE NULL;
+      END CASE;
+      IF EXISTS (SELECT FROM leases WHERE name IS NULL AND expires <= now()) THEN
+        PERFORM revoke(NULL);
+        RETURN NULL;
+      END IF;
+      CASE operation
+        WHEN 'read' THEN RETURN read(request);
+        WHEN 'changes' THEN RETURN changes(request);
+        WHEN 'touched' THEN RETURN touched(request);
+        WHEN 'commit' THEN RETURN commit(request);
+        WHEN 'lease' THEN RETURN lease(request);
+      END CASE;
+    END`,
+  ),
+];
+
+export const CLIENT_TABLES: Tables = {
+  part: "client",
+  schema: SCHEMA,
+  version: 1,
+  statements: [...TABLES, ...KEYS, ...LOCKS, ...ENTRANCE],
+};

@@ -1,0 +1,60 @@
+/** The store in PostgreSQL. Each operation is one call of a function in postgres-tables.ts. */
+
+import type { RunOptions } from "@quorate/calls";
+import type { Server } from "@quorate/postgres";
+import { Database } from "@quorate/postgres/database";
+
+import type { ClusterMember } from "../service.ts";
+import { CLIENT_TABLES, SCHEMA } from "./postgres-tables.ts";
+import type { AnswerOf, Operation, RequestOf, Store, StoreOptions } from "./store.ts";
+
+/** Decides whether an operation is sent again after it got no answer. */
+const EFFECTS: Readonly<Record<Operation, RunOptions["effect"]>> = {
+  read: "none",
+  changes: "none",
+  touched: "none",
+  locks: "none",
+  lease: "idempotent",
+  revoke: "idempotent",
+  commit: "once",
+  sync: "once",
+  break: "once",
+};
+
+export class PostgresStore implements Store {
+  readonly members: readonly ClusterMember[];
+  private readonly database: Database;
+  private readonly useTimeline: boolean;
+
+  constructor(servers: readonly Server[], timeoutMs: number, useTimeline: boolean) {
+    this.members = servers.map(({ endpoint }) => ({ name: endpoint, urls: [`postgres://${endpoint}`] }));
+    this.database = new Database(servers, CLIENT_TABLES, timeoutMs);
+    this.useTimeline = useTimeline;
+  }
+
+  get isListening(): boolean {
+    return this.database.isListening;
+  }
+
+  async call<Name extends Operation>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: StoreOptions,
+  ): Promise<AnswerOf<Name>> {
+    // The JSON needs no escaping, because everything that comes from the application is a number, a flag or hexadecimal.
+    const text = `SELECT ${SCHEMA}.call(${CLIENT_TABLES.version}, ${this.useTimeline}, '${name}', '${JSON.stringify(request)}')`;
+    for (;;) {
+      const answer = await this.database.query(text, { ...options, effect: EFFECTS[name] });
+      // Without an answer, the function has done other work first, and has not executed the operation.
+      if (answer !== undefined) return JSON.parse(answer);
+    }
+  }
+
+  listen(onHint: (hint?: string) => void): void {
+    this.database.listen(SCHEMA, onHint);
+  }
+
+  close(): void {
+    this.database.close();
+  }
+}

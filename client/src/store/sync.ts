@@ -1,0 +1,299 @@
+/**
+ * Keeps a client's locks and leases in step with its store.
+ *
+ * One `sync` request is under way at a time. It carries all joins and releases that have come up since the last one, so concurrent
+ * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
+ * renews all leases and asks about all waiting entries. Hints only bring a request forward, so a lost hint costs time and nothing else.
+ */
+
+import { randomUUID } from "node:crypto";
+
+import { atMost, Backoff, closed, detached, QuorateError } from "@quorate/calls";
+
+import { Place, RELEASE_MS, WATCH_AFTER_MS } from "../queue.ts";
+import type { LockRequest } from "../service.ts";
+import { Validity } from "../validity.ts";
+import { OwnQueue, POLL_MS } from "./own-queue.ts";
+import {
+  BROKEN_HINT,
+  type Hex,
+  hexOf,
+  KEYS_HINT,
+  type NewEntry,
+  type Store,
+  type SyncAnswer,
+  type SyncRequest,
+} from "./store.ts";
+import type { Watches } from "./watches.ts";
+
+interface Kept {
+  readonly ttlMs: number;
+  readonly validity: Validity;
+}
+
+/** How many heartbeats there are in the shortest TTL. */
+const RENEWALS = 3;
+/** The longest interval between two heartbeats, which is that of the default TTL. */
+const HEARTBEAT_MS = 10_000 / RENEWALS;
+const SWEEP_MS = 60_000;
+/** One request serves at most this many queues, so that it stays short. */
+const MOST_QUEUES = 200;
+/** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
+const ATTEMPT_MS = { least: 1000, most: 20_000 };
+
+export class Sync {
+  private readonly store: Store;
+  private readonly watches: Watches;
+  private readonly timeoutMs: number;
+  /** The leases and entries to renew, by their ids. */
+  private readonly kept = new Map<string, Kept>();
+  private readonly queues = new Map<Hex, OwnQueue>();
+  /** The queue of each entry from its request until its release. A hint may arrive before the answer to the join. */
+  private readonly names = new Map<string, Hex>();
+  /** Who waits for the end of the current or the next request. Each gets its error, if it has one. */
+  private readonly observers = new Set<(error?: unknown) => void>();
+  private readonly backoff = new Backoff(1, POLL_MS);
+  /** The times of the next heartbeat, the next sweep and the next look at the revision, on the clock of `performance.now`. */
+  private readonly due = { heartbeat: 0, sweep: 0, keys: 0 };
+  private answeredAt = -Infinity;
+  private timer: NodeJS.Timeout | undefined;
+  private isRunning = false;
+  private wantsHints = false;
+  private isClosed = false;
+
+  constructor(store: Store, watches: Watches, timeoutMs: number) {
+    this.store = store;
+    this.watches = watches;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** Works as `Service.enqueue` describes. */
+  enqueue({
+    name,
+    value,
+    ttlSeconds,
+    lockDelayMs,
+    permits,
+    isShared,
+    ifFree,
+  }: LockRequest): Promise<Place | undefined> {
+    if (this.isClosed) return Promise.reject(closed());
+    const times = { ttlMs: 1000 * ttlSeconds, delayMs: 1000 * Math.ceil(lockDelayMs / 1000) };
+    const entry = { id: randomUUID(), value: hexOf(value), permits, isShared, ifFree, ...times };
+    const queue = this.queueOf(hexOf(name));
+    this.names.set(entry.id, queue.name);
+    return new Promise((resolve, reject) => {
+      queue.join({
+        entry,
+        onAnswer: (token, askedAt) => {
+          const place = token === null ? undefined : this.placeOf(queue.name, entry, token, askedAt);
+          if (place === undefined) this.names.delete(entry.id);
+          resolve(place);
+          return place;
+        },
+        onError: (error) => {
+          this.names.delete(entry.id);
+          reject(error);
+        },
+      });
+      this.wake();
+    });
+  }
+
+  /** Renews a lease until its validity ends. `askedAt` is when the request that created it was sent. */
+  keep(id: string, ttlMs: number, askedAt: number, onEnd?: () => void): Validity {
+    const validity = new Validity(() => {
+      this.kept.delete(id);
+      onEnd?.();
+    });
+    validity.renew(askedAt, ttlMs);
+    this.kept.set(id, { ttlMs, validity });
+    this.due.heartbeat = Math.min(this.due.heartbeat, askedAt + ttlMs / RENEWALS);
+    this.wake();
+    return validity;
+  }
+
+  /** Makes sure that hints are received, and that the store is polled for whoever waits. */
+  listen(): void {
+    if (!this.wantsHints && !this.isClosed) {
+      this.wantsHints = true;
+      this.store.listen((hint) => this.onHint(hint));
+    }
+    this.wake();
+  }
+
+  /** Succeeds if the store answers. A recent heartbeat is proof enough, so pings add no statements to those of an idle client. */
+  async ping(signal: AbortSignal): Promise<void> {
+    if (this.isClosed) throw closed();
+    if (!this.isRunning && performance.now() < this.answeredAt + HEARTBEAT_MS) return;
+    let failure: unknown = new QuorateError("unavailable", "the database has not answered in time");
+    while (!signal.aborted) {
+      const error = await this.nextResult(signal);
+      if (error === undefined) return;
+      if (error instanceof QuorateError) failure = error;
+    }
+    throw failure;
+  }
+
+  /** Gives the last releases a moment to arrive, and stops. */
+  async close(): Promise<void> {
+    const finish = async (): Promise<void> => {
+      while (!this.isClosed && [...this.queues.values()].some(({ hasChanges }) => hasChanges)) {
+        if ((await this.nextResult()) !== undefined) return;
+      }
+    };
+    await atMost(RELEASE_MS, finish());
+    this.isClosed = true;
+    clearTimeout(this.timer);
+  }
+
+  private queueOf(name: Hex): OwnQueue {
+    if (!this.queues.has(name)) this.queues.set(name, new OwnQueue(name));
+    return this.queues.get(name)!;
+  }
+
+  private placeOf(name: Hex, { id, ttlMs }: NewEntry, token: number, askedAt: number): Place {
+    const validity = this.keep(id, ttlMs, askedAt, () => place.lose());
+    // A client whose locks are all free and short never needs the connection for hints.
+    const timer = this.wantsHints ? undefined : setTimeout(() => this.listen(), WATCH_AFTER_MS).unref();
+    const release = async (): Promise<boolean> => {
+      clearTimeout(timer);
+      validity.end();
+      this.names.delete(id);
+      if (this.isClosed) return true;
+      const left = new Promise<boolean>((resolve) => this.queueOf(name).leave(id, resolve));
+      this.wake();
+      // A missing entry proves nothing if it may have expired since the work ended.
+      return !(await atMost(RELEASE_MS, left)) || (await left) || validity.leftMs <= 0;
+    };
+    const place: Place = new Place({ id, token, lease: validity, release });
+    return place;
+  }
+
+  private onHint(hint: string | undefined): void {
+    if (hint === undefined || hint === KEYS_HINT) this.watches.onHint();
+    if (hint === undefined || hint === BROKEN_HINT) this.due.heartbeat = 0;
+    else {
+      const queue = this.queues.get(this.names.get(hint) ?? "");
+      if (queue === undefined) return;
+      queue.dueAt = 0;
+    }
+    this.wake();
+  }
+
+  /** Resolves when a request has ended, to its error if it has one, or to the signal's event. */
+  private nextResult(signal?: AbortSignal): Promise<unknown> {
+    return new Promise((resolve) => {
+      const observer = (error?: unknown): void => {
+        this.observers.delete(observer);
+        signal?.removeEventListener("abort", observer);
+        resolve(error);
+      };
+      this.observers.add(observer);
+      signal?.addEventListener("abort", observer);
+      this.wake();
+    });
+  }
+
+  private wake(): void {
+    if (this.isRunning) return;
+    this.isRunning = true;
+    // The loop serves all callers, so it must not keep the async context of this one. It begins after the calls of the same step.
+    detached(() => queueMicrotask(() => void this.run()));
+  }
+
+  private async run(): Promise<void> {
+    clearTimeout(this.timer);
+    while (!this.isClosed && this.nextAt() <= performance.now()) await this.exchange(this.request());
+    this.isRunning = false;
+    const pauseMs = Math.max(0, this.nextAt() - performance.now());
+    if (!this.isClosed && pauseMs < Infinity) this.timer = setTimeout(() => this.wake(), Math.ceil(pauseMs)).unref();
+  }
+
+  /** Returns when the next request is due. */
+  private nextAt(): number {
+    const { isWaiting } = this.watches;
+    let at = this.observers.size > 0 ? 0 : Infinity;
+    if (isWaiting) at = Math.min(at, this.due.keys);
+    if (isWaiting || this.kept.size > 0) at = Math.min(at, this.due.heartbeat);
+    for (const { dueAt } of this.queues.values()) at = Math.min(at, dueAt);
+    return at;
+  }
+
+  private request(): SyncRequest {
+    const { due } = this;
+    const now = performance.now();
+    const [isHeartbeat, sweeps] = [now >= due.heartbeat, now >= due.sweep];
+    if (isHeartbeat) {
+      due.heartbeat = now + Math.min(HEARTBEAT_MS, this.shortestTtlMs() / RENEWALS);
+      for (const queue of this.queues.values()) queue.dueAt = 0;
+    }
+    if (sweeps) due.sweep = now + SWEEP_MS;
+    const queues = [...this.queues.values()].filter(({ dueAt }) => dueAt <= now).slice(0, MOST_QUEUES);
+    const renew = isHeartbeat ? [...this.kept].filter(([, { validity }]) => validity.isCertain).map(([id]) => id) : [];
+    return { queues: queues.map((queue) => queue.request()), renew, sweeps, isWatching: this.watches.isWaiting };
+  }
+
+  private async exchange(request: SyncRequest): Promise<void> {
+    // A request that hangs must leave time for another, on a new connection, before any lease is given up.
+    const shareMs = Math.min(this.timeoutMs, this.shortestTtlMs()) / RENEWALS;
+    const timeoutMs = Math.min(Math.max(shareMs, ATTEMPT_MS.least), ATTEMPT_MS.most);
+    let askedAt = 0;
+    const options = { timeoutMs, isUrgent: true, isBackground: true, onSend: () => void (askedAt = performance.now()) };
+    await this.store.call("sync", request, options).then(
+      (answer) => this.onAnswer(request, answer, askedAt),
+      (error: unknown) => this.onFailure(request, error),
+    );
+  }
+
+  private onAnswer(request: SyncRequest, { queues, renewed, keys }: SyncAnswer, askedAt: number): void {
+    const { isListening } = this.store;
+    this.answeredAt = performance.now();
+    this.backoff.reset();
+    const valid = new Set(renewed);
+    for (const id of request.renew) {
+      const lease = this.kept.get(id);
+      if (valid.has(id)) lease?.validity.renew(askedAt, lease.ttlMs);
+      else lease?.validity.end();
+    }
+    for (const asked of request.queues) {
+      const queue = this.queueOf(asked.name);
+      queue.onAnswer(asked, queues[asked.name]!, askedAt, isListening);
+      if (queue.waiting.size > 0) this.listen();
+      this.moveToBack(queue);
+    }
+    if (keys !== null) {
+      const dueMs = keys.dueMs ?? Infinity;
+      // The keys of an expired lease are deleted by the next client that reads.
+      if (dueMs <= 0 || this.watches.isBehind(keys.revision)) this.watches.onHint();
+      this.due.keys = this.answeredAt + (isListening && dueMs > 0 ? dueMs : POLL_MS);
+    }
+    for (const observer of this.observers) observer();
+  }
+
+  private onFailure(request: SyncRequest, error: unknown): Promise<void> {
+    this.answeredAt = -Infinity;
+    this.due.heartbeat = 0;
+    const mayBeExecuted = !(error instanceof QuorateError && error.outcome === "never");
+    for (const asked of request.queues) {
+      const queue = this.queueOf(asked.name);
+      queue.onFailure(asked, error, mayBeExecuted);
+      this.moveToBack(queue);
+    }
+    this.watches.wakeAll();
+    for (const observer of this.observers) observer(error);
+    return this.backoff.wait({ isBackground: true });
+  }
+
+  /** Lets other queues go first in the next request, or forgets a queue that needs nothing more. */
+  private moveToBack(queue: OwnQueue): void {
+    this.queues.delete(queue.name);
+    if (queue.hasChanges || queue.waiting.size > 0) this.queues.set(queue.name, queue);
+  }
+
+  private shortestTtlMs(): number {
+    let shortest = Infinity;
+    for (const { ttlMs } of this.kept.values()) shortest = Math.min(shortest, ttlMs);
+    return shortest;
+  }
+}

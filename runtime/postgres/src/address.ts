@@ -1,0 +1,122 @@
+/** Reads the forms in which a user can name a PostgreSQL database. No error repeats the address, because it may contain a password. */
+
+import type { ClientTls } from "@quorate/calls";
+import { formatAddress, parseAddress } from "@quorate/net";
+
+/** A `Pool` of the `pg` package. The type is structural, so that a project without `pg` needs none of its types. */
+export interface PostgresPool {
+  readonly options: object;
+  listeners(event: "connect"): readonly unknown[];
+}
+
+/** The options of a `pg.Client` that we read or set. A pool's other options are passed on as they are. */
+interface Settings {
+  readonly connectionString?: string | undefined;
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+  readonly password?: unknown;
+  readonly ssl?: unknown;
+  readonly onConnect?: unknown;
+}
+
+/** One server of a database, which may be its primary or a standby. */
+export interface Server {
+  /** `host:port`, for messages. */
+  readonly endpoint: string;
+  /** The server's URL with its password, or undefined if a pool was given. */
+  readonly url?: URL;
+  /** Returns the options for a new `pg.Client`. */
+  readonly settings: () => Settings;
+  /** Returns the application's functions that prepare each new connection, for example with `SET ROLE`. */
+  readonly hooks: () => readonly unknown[];
+}
+
+interface Login {
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+  readonly tls?: ClientTls | undefined;
+}
+
+const PORT = 5432;
+/** Splits a URL into its beginning with the login, its hosts, and the rest. An `@` in the database's name is the sign of a raw password. */
+const PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)(\/[^?#@]*(?:\?[^#]*)?|\?[^#@]*|)$/;
+const INVALID =
+  "the address is not of the form postgres://USER:PASSWORD@HOST:PORT/DATABASE; special characters in the password must be percent-encoded";
+
+export function isPostgresUrl(text: string): boolean {
+  return /^\s*postgres(ql)?:\/\//.test(text);
+}
+
+export function isPool(value: unknown): value is PostgresPool {
+  return typeof value === "object" && value !== null && "options" in value && "listeners" in value;
+}
+
+/**
+ * Returns the servers that an address names. A primary and its standbys can be given as several hosts in one URL, or as several URLs.
+ * A bare `HOST:PORT` in an array takes everything else from the first URL.
+ * @throws TypeError if the address is invalid.
+ */
+export function serversAt(address: string | readonly string[] | PostgresPool): readonly Server[] {
+  if (isPool(address)) return [serverOfPool(address)];
+  const texts = [address].flat().flatMap((text) => text.trim().split(/,\s*(?=postgres(?:ql)?:\/\/)/));
+  return texts.flatMap((text) => {
+    const [, start, hosts = "", rest] = PARTS.exec([text, ...texts].find(isPostgresUrl) ?? "") ?? [];
+    if (start === undefined) throw new TypeError(INVALID);
+    return (isPostgresUrl(text) ? hosts : text).split(",").map((host) => {
+      // The host is empty in the address of a Unix socket, whose directory is in the `host` parameter.
+      const url = `${start}${host.trim() || encodeURIComponent(defaultHost())}${rest}`;
+      if ((host !== "" && parseAddress(host.trim(), PORT) === undefined) || !URL.canParse(url))
+        throw new TypeError(INVALID);
+      return serverOfUrl(new URL(url));
+    });
+  });
+}
+
+/**
+ * Returns a server whose connections use the login and the certificates that were given as options.
+ * @throws TypeError if an option would have no effect.
+ */
+export function withLogin(server: Server, { user, password, tls }: Login): Server {
+  if (user === undefined && tls === undefined) return server;
+  if (server.url === undefined)
+    throw new TypeError("with a pool, set user, password and ssl in the pool's own options");
+  const url = new URL(server.url);
+  // `pg` lets the URL override its other options.
+  if (user !== undefined) url.searchParams.set("user", user);
+  if (password !== undefined) url.searchParams.set("password", password);
+  const rival = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
+  if (tls !== undefined && rival !== undefined)
+    throw new TypeError(`give either the tls option or ${rival} in the address`);
+  return serverOfUrl(url, tls);
+}
+
+function serverOfUrl(url: URL, tls?: ClientTls): Server {
+  const settings = (): Settings => ({ connectionString: url.href, ssl: tls && { ...tls } });
+  return { endpoint: endpointOf(settings()), url, settings, hooks: () => [] };
+}
+
+/**
+ * Takes a pool's settings, but none of its connections. Otherwise a full pool would keep leases from being renewed, and transactions that
+ * wait for a lock could occupy the connection that its holder needs.
+ */
+function serverOfPool(pool: PostgresPool): Server {
+  const options: Settings = pool.options;
+  return {
+    endpoint: endpointOf(options),
+    // The pool hides its password from the spread operator.
+    settings: () => ({ ...options, password: options.password }),
+    hooks: () => [options.onConnect, ...pool.listeners("connect")],
+  };
+}
+
+function endpointOf({ connectionString = "", host, port }: Settings): string {
+  const url = URL.canParse(connectionString) ? new URL(connectionString) : undefined;
+  return formatAddress({
+    host: url?.searchParams.get("host") || url?.hostname.replaceAll(/[[\]]/g, "") || host || defaultHost(),
+    port: Number(url?.searchParams.get("port") || url?.port || port || process.env["PGPORT"] || PORT),
+  });
+}
+
+function defaultHost(): string {
+  return process.env["PGHOST"] || "localhost";
+}

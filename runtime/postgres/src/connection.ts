@@ -1,0 +1,97 @@
+/**
+ * One connection to PostgreSQL, on which every wait has a timeout. The socket never keeps the process alive. Only the timer of a
+ * wait does, unless that wait is in the background.
+ */
+
+import { detached, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
+import type pg from "pg";
+
+import type { Server } from "./address.ts";
+
+export interface Wait {
+  readonly timeoutMs: number;
+  readonly isBackground: boolean;
+}
+
+/** Leaves every column as text, whatever parsers the application has registered with `pg`. */
+const AS_TEXT = { getTypeParser: () => (text: string) => text };
+
+/** @throws QuorateError `refused` if `pg` is not installed. */
+export async function loadDriver(): Promise<typeof pg> {
+  try {
+    const loaded = await import("pg");
+    // The package's build turns this import into `require`, whose result has no `default`.
+    return Reflect.get(loaded, "Client") === undefined ? loaded.default : loaded;
+  } catch (cause) {
+    throw new QuorateError("refused", "postgres:// needs the pg package: npm install pg", "never", { cause });
+  }
+}
+
+export class Connection {
+  readonly server: Server;
+  readonly client: pg.Client;
+  isClosed = false;
+  private readonly onClose: () => void;
+  /** Rejects the wait that is under way. */
+  private fail: ((error: Error) => void) | undefined;
+
+  /** @param onClose - Called once, when the connection has ended for any reason. */
+  constructor(driver: typeof pg, server: Server, onClose: () => void) {
+    this.server = server;
+    this.onClose = onClose;
+    const own = { query_timeout: 0, connectionTimeoutMillis: 0, fallback_application_name: "quorate" };
+    // The cast is safe because the settings are those of a pool, or a URL with certificates.
+    this.client = new driver.Client({ ...(server.settings() as pg.ClientConfig), ...own });
+    this.client.on("error", (error) => this.close(error));
+    this.client.on("notice", ({ routine, message }) => {
+      // If somebody cancels a commit's wait for the synchronous standby, PostgreSQL reports success, with only this warning.
+      if (routine === "SyncRepWaitForLSN") this.close(new Error(message));
+    });
+  }
+
+  open(wait: Wait): Promise<void> {
+    const connect = async (): Promise<void> => {
+      const connecting = this.client.connect();
+      const socket: { unref?: () => void; destroy: unknown } = this.client.connection.stream;
+      socket.unref?.();
+      await connecting;
+      for (const hook of this.server.hooks()) if (typeof hook === "function") await hook(this.client);
+    };
+    // The connection outlasts the call that opens it, so it must not keep that call's async context.
+    return this.within(wait, detached(connect));
+  }
+
+  /** Sends statements as one message, and returns the first value that the last of them has selected. */
+  async query(text: string, wait: Wait): Promise<string | undefined> {
+    const answer = this.client.query<[string | null]>({ text, rowMode: "array", types: AS_TEXT });
+    return [await this.within(wait, answer)].flat().at(-1)!.rows[0]?.[0] ?? undefined;
+  }
+
+  /** Closes the socket without waiting for the server. It never cancels a statement, which may therefore still commit. */
+  close(reason: Error = new Error("the connection was closed")): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.fail?.(reason);
+    this.client.end().catch(() => {});
+    this.client.connection.stream.destroy();
+    this.onClose();
+  }
+
+  private async within<T>({ timeoutMs, isBackground }: Wait, answer: Promise<T>): Promise<T> {
+    let isAnswered = false;
+    const giveUp = (): unknown => isAnswered || this.close(new Error(`no answer within ${Math.round(timeoutMs)} ms`));
+    // If the event loop was blocked, the answer may already be in the socket, so let Node read that first.
+    const timer = setTimeout(() => setImmediate(giveUp), Math.min(timeoutMs, LONGEST_TIMER_MS));
+    if (isBackground) timer.unref();
+    try {
+      return await new Promise<T>((resolve, reject) => {
+        this.fail = reject;
+        answer.then(resolve, reject);
+      });
+    } finally {
+      isAnswered = true;
+      this.fail = undefined;
+      clearTimeout(timer);
+    }
+  }
+}

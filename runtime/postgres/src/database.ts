@@ -1,0 +1,242 @@
+/**
+ * Runs transactions on the primary of a PostgreSQL database, directly or through a pooler.
+ *
+ * Each transaction is one plain text in one message, so none stays open while this process is frozen, and no state lives in a
+ * connection. The text begins with `SET TRANSACTION`, which makes it independent of the database's default isolation level, and keeps
+ * Pgpool-II from sending it to a standby.
+ *
+ * We do not use `pg.Pool`, because after a failover it would hand out its half-open connections one by one, each for a whole timeout. It
+ * also keeps the process alive during background work.
+ */
+
+import {
+  attemptMs,
+  closed,
+  detached,
+  Failover,
+  type Limit,
+  NodeFailure,
+  pause,
+  QuorateError,
+  requestMs,
+  type RunOptions,
+} from "@quorate/calls";
+import { messageOf } from "@quorate/kernel";
+
+import type { Server } from "./address.ts";
+import { Connection, loadDriver, type Wait } from "./connection.ts";
+import { loginFailure, queryFailure, sqlStateOf } from "./failures.ts";
+import { schemaAdvice, type Tables, tableStatements } from "./tables.ts";
+import { Turns } from "./turns.ts";
+
+export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground" | "signal"> {
+  /** The signal and the timeout of the application's call, if it has any. */
+  readonly limit?: Limit | undefined;
+  /** Replaces the database's timeout. */
+  readonly timeoutMs?: number;
+  /** An urgent query never waits behind others, and tries each server only once. Send one at a time, because each takes a connection. */
+  readonly isUrgent?: boolean;
+  /** Called just before each attempt is sent. */
+  readonly onSend?: () => void;
+}
+
+const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
+/** How many queries run at once, besides an urgent one. */
+const CONNECTIONS = 3;
+/** An unused connection is closed after this time, before a firewall may forget it. */
+const IDLE_MS = 10_000;
+/** The interval at which the listening connection is tested, because nothing else would reveal that it is half-open. */
+const HEARTBEAT_MS = 30_000;
+const LISTEN_WAIT = { timeoutMs: 10_000, isBackground: true };
+/** The SQLSTATEs of a missing schema, table or function. */
+const MISSING = new Set(["3F000", "42P01", "42883"]);
+const NO_PRIVILEGE = "42501";
+
+export class Database {
+  /** Whether notifications arrive at the moment. */
+  isListening = false;
+  private readonly servers: readonly Server[];
+  private readonly tables: Tables;
+  private readonly timeoutMs: number;
+  private readonly failover: Failover;
+  private readonly turns = new Turns(CONNECTIONS);
+  private readonly connections = new Set<Connection>();
+  /** The unused connections, with the timers that close them. The last one is used first, so that the others can time out. */
+  private readonly idle = new Map<Connection, NodeJS.Timeout>();
+  private listener: Connection | undefined;
+  /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
+  private failure: string | undefined;
+
+  /**
+   * @param tables - The tables to create if a query finds them missing.
+   * @param timeoutMs - The timeout of a query, including its retries.
+   */
+  constructor(servers: readonly Server[], tables: Tables, timeoutMs: number) {
+    this.servers = servers;
+    this.tables = tables;
+    this.timeoutMs = timeoutMs;
+    this.failover = new Failover(servers.map(({ endpoint }) => endpoint));
+  }
+
+  /**
+   * Runs statements as one transaction, and returns the first value that the last of them has selected, as text.
+   * @throws QuorateError `unavailable`, whose `outcome` says whether the transaction may have committed, `refused` or `closed`.
+   */
+  async query(statements: string, options: QueryOptions): Promise<string | undefined> {
+    const { effect, limit, isUrgent = false, isBackground = false } = options;
+    const { timeoutMs = requestMs(this.timeoutMs, limit), signal = limit?.signal } = options;
+    const deadline = performance.now() + timeoutMs;
+    let attempts = 0;
+    const waitOf = (mayRepeat: boolean): Wait => {
+      const leftMs = Math.max(1, deadline - performance.now());
+      return { timeoutMs: isUrgent ? timeoutMs : attemptMs(timeoutMs, leftMs, mayRepeat, attempts), isBackground };
+    };
+    const attempt = async (endpoint: string): Promise<string | undefined> => {
+      attempts++;
+      let connection: Connection | undefined;
+      try {
+        const taken = (connection = this.takeIdle(endpoint) ?? (await this.open(endpoint, waitOf(true))));
+        const send = (): Promise<string | undefined> =>
+          this.send(taken, statements, waitOf(effect !== "once"), options);
+        const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
+        this.failure = undefined;
+        return answer;
+      } catch (error) {
+        if (!(error instanceof NodeFailure)) throw error;
+        this.failure = error.message;
+        throw isUrgent ? new NodeFailure(error.type, error.message, { stays: error.stays, isFinal: true }) : error;
+      } finally {
+        if (limit !== undefined) limit.failure = this.failure;
+        if (connection !== undefined) this.giveBack(connection);
+      }
+    };
+    if (!isUrgent && !(await this.turns.begin({ timeoutMs, isBackground }))) {
+      throw new QuorateError(
+        "unavailable",
+        this.failure ?? `PostgreSQL was busy with earlier calls for ${timeoutMs} ms`,
+      );
+    }
+    try {
+      limit?.signal.throwIfAborted();
+      return await this.failover.run(attempt, { effect, deadline, isBackground, signal });
+    } finally {
+      if (!isUrgent) this.turns.end();
+    }
+  }
+
+  /**
+   * Listens to a channel until `close`, on a connection of its own. Behind a pooler it does nothing. Call it only once.
+   * @param onHint - Gets each notification's payload. It is called without one whenever notifications may have been missed.
+   */
+  listen(channel: string, onHint: (payload?: string) => void): void {
+    const backoff = this.failover.backoff();
+    void detached(async () => {
+      while (!this.failover.isClosed) {
+        // A failure needs no report, because the caller polls, and its queries meet the same problem.
+        const end = await this.listenOnce(channel, onHint).catch(() => "broken");
+        this.listener?.close();
+        if (end === "pooler") return;
+        if (this.isListening) {
+          this.isListening = false;
+          backoff.reset();
+          onHint();
+        }
+        await backoff.wait({ isBackground: true });
+      }
+    });
+  }
+
+  /** Closes all connections, so that pending queries fail. */
+  close(): void {
+    this.failover.close();
+    for (const connection of this.connections) connection.close();
+  }
+
+  private takeIdle(endpoint: string): Connection | undefined {
+    const connection = [...this.idle.keys()].findLast(({ server }) => server.endpoint === endpoint);
+    if (connection !== undefined) this.removeIdle(connection);
+    return connection;
+  }
+
+  private giveBack(connection: Connection): void {
+    if (!connection.isClosed) this.idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
+  }
+
+  private removeIdle(connection: Connection): void {
+    clearTimeout(this.idle.get(connection));
+    this.idle.delete(connection);
+  }
+
+  private async open(endpoint: string, wait: Wait, onClose?: () => void): Promise<Connection> {
+    const driver = await loadDriver();
+    if (this.failover.isClosed) throw closed();
+    let connection: Connection | undefined;
+    try {
+      connection = new Connection(
+        driver,
+        this.servers.find((server) => server.endpoint === endpoint)!,
+        () => {
+          this.connections.delete(connection!);
+          this.removeIdle(connection!);
+          onClose?.();
+        },
+      );
+      this.connections.add(connection);
+      await connection.open(wait);
+      return connection;
+    } catch (error) {
+      connection?.close();
+      throw loginFailure(endpoint, error);
+    }
+  }
+
+  private async send(
+    connection: Connection,
+    statements: string,
+    wait: Wait,
+    { onSend }: QueryOptions,
+  ): Promise<string | undefined> {
+    const { endpoint } = connection.server;
+    const run = (): Promise<string | undefined> => {
+      onSend?.();
+      return connection.query(`${BEGIN}; ${statements}`, wait);
+    };
+    try {
+      return await run().catch(async (error: unknown) => {
+        if (!MISSING.has(sqlStateOf(error))) throw error;
+        await connection.query([BEGIN, ...tableStatements(this.tables)].join(";\n"), wait);
+        return run();
+      });
+    } catch (error) {
+      if (sqlStateOf(error) === NO_PRIVILEGE) {
+        const { database, user = "ROLE" } = connection.client;
+        const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
+        throw new QuorateError("refused", `${advice} (${messageOf(error)})`);
+      }
+      const failure = queryFailure(endpoint, error);
+      if (failure instanceof NodeFailure && !failure.stays) {
+        // After a failover, the other connections lead to the wrong server too.
+        for (const each of [connection, this.listener, ...this.idle.keys()]) each?.close();
+      }
+      throw failure;
+    }
+  }
+
+  /** Listens until the connection breaks, and then rejects. */
+  private async listenOnce(channel: string, onHint: (payload?: string) => void): Promise<"pooler"> {
+    const ended = new AbortController();
+    const connection = (this.listener = await this.open(this.failover.current, LISTEN_WAIT, () => ended.abort()));
+    // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It gives itself away
+    // by inventing the process id that the login reports.
+    const processId = await connection.query("SELECT pg_backend_pid()", LISTEN_WAIT);
+    if (processId !== String(Reflect.get(connection.client, "processID"))) return "pooler";
+    connection.client.on("notification", ({ payload = "" }) => onHint(payload));
+    await connection.query(`LISTEN ${channel}`, LISTEN_WAIT);
+    this.isListening = true;
+    onHint();
+    for (;;) {
+      await pause(HEARTBEAT_MS, { signal: ended.signal, isBackground: true });
+      await connection.query(`LISTEN ${channel}`, LISTEN_WAIT);
+    }
+  }
+}

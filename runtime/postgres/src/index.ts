@@ -1,0 +1,2 @@
+export { isPool, isPostgresUrl, type PostgresPool, type Server, serversAt, withLogin } from "./address.ts";
+export { partStatements, schemaAdvice, type Tables } from "./tables.ts";
