@@ -49,7 +49,11 @@ export function explain(error: CommanderError, root: Command): string {
   const command = lastCommand(root);
   const word = /'(.*)'/.exec(problem)?.[1] ?? "";
   const advice = adviceFor(error.code, word, command, guess && `did you mean ${guess}?`);
-  return advice === undefined ? problem : `${problem} (${advice})`;
+  // The message repeats what the user has typed, which may be a database's address with its password.
+  return (advice === undefined ? problem : `${problem} (${advice})`).replaceAll(
+    /(?<=:\/\/)\S*(?=@)|(?<=password=)[^\s&']+/g,
+    "…",
+  );
 }
 
 /** @param similar - The parser's own suggestion. */

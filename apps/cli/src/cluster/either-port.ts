@@ -6,8 +6,10 @@
 import os from "node:os";
 
 import { formatAddress, isLoopback, parseAddress, resolver } from "@quorate/net";
+import { isPostgresUrl } from "@quorate/postgres";
 import { catalogue, HTTP, PEER } from "@quorate/server/settings";
 
+import { CliError } from "../errors.ts";
 import { type ClusterFlags, tlsOf } from "./endpoints.ts";
 
 /** The ports that users see printed, and so may pass by mistake. */
@@ -29,6 +31,10 @@ const TIMEOUT_MS = 1500;
  * @throws ServerError for unusable certificate files.
  */
 export async function withPort(wanted: "http" | "etcd", list: string, flags: ClusterFlags): Promise<string> {
+  if (isPostgresUrl(list)) {
+    if (wanted === "etcd") return list;
+    throw new CliError({ code: "usage", reason: "this command needs the addresses of a cluster, not postgres://" });
+  }
   // The commands that use the client library can speak ZooKeeper's protocol themselves.
   if (wanted === "etcd" && list.includes("zookeeper://")) return list;
   const name = list.includes("chubby://") ? HTTP.name : wanted;

@@ -32,7 +32,10 @@ export function withTls(command: Command): Command {
 }
 
 /** Adds the flags of commands that connect through the client library. */
-export function overClient(command: Command, endpoints: string = "addresses of nodes: host:port,…"): Command {
+export function overClient(
+  command: Command,
+  endpoints: string = "addresses of nodes, host:port,…, or postgres://…",
+): Command {
   return withTls(
     takingEitherPort(command, "etcd")
       .option("--endpoints <list>", `${endpoints} (default: QUORATE_ENDPOINTS)`)

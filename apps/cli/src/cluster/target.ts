@@ -28,6 +28,12 @@ export function targetOf(flags: ClientFlags): Target {
   const usual = flags.portBase === undefined ? process.env["QUORATE_ENDPOINTS"] : undefined;
   const url = flags.endpoints ?? usual ?? localEndpoints(flags.portBase, port!).join(",");
   const addresses = addressesOf(url);
+  if (addresses.protocol === "memory") {
+    throw new CliError({
+      code: "usage",
+      reason: "memory:// exists only inside one process, so no command can reach it",
+    });
+  }
   const tls = tlsOf(flags, addresses.isSecure);
   const token = addresses.protocol === "chubby" && process.env["QUORATE_TOKEN"];
   const options = { ...(tls && { tls }), ...(token && { password: token }), ...loginOf(flags) };

@@ -1,17 +1,17 @@
-/** `quorate kv`: get, put, del, compact and watch, over gRPC to the etcd ports. */
+/** `quorate kv`: get, put, del, compact and watch, over gRPC to the etcd ports, or on PostgreSQL. */
 
 import { buffer } from "node:stream/consumers";
 
 import { QuorateError } from "@quorate/calls";
 import type { Keys } from "@quorate/client";
-import { Endpoints, followEvents, rangeOf } from "@quorate/client/etcd";
-import { METHODS } from "@quorate/etcd/wire";
 
 import { type ClientFlags, targetOf } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { counted } from "../terminal/units.ts";
+import { etcdKeys, type KeySpace, type ReadFlags } from "./key-space.ts";
 import { eventJson, eventLine, keyLine, pairLine, rangeJson, valueLine } from "./output.ts";
+import { postgresKeys } from "./postgres.ts";
 
 const TIMEOUT_MS = 10_000;
 /** Advice to print for server errors, keyed by how the error message ends. */
@@ -20,12 +20,8 @@ const ADVICE = [
   ["user name is empty", "give --user and --password-file"],
 ] as const;
 
-export interface GetFlags extends ClientFlags {
+export interface GetFlags extends ClientFlags, ReadFlags {
   readonly prefix?: boolean;
-  readonly limit?: number;
-  readonly rev?: number;
-  readonly serializable?: boolean;
-  readonly keysOnly?: boolean;
 }
 
 export interface PutFlags extends ClientFlags {
@@ -43,10 +39,8 @@ export interface WatchFlags extends ClientFlags {
 
 /** Prints a key's value, or the pairs with a prefix. Prints nothing if there are none. */
 export async function get(key: string, flags: GetFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { limit = 0, rev = 0, serializable = false, keysOnly = false, prefix, json } = flags;
-  const response = await withClient(flags, (client) =>
-    client.call(METHODS.range, { ...rangeOf(keysOf(key, prefix)), limit, revision: rev, serializable, keysOnly }),
-  );
+  const { keysOnly = false, prefix, json } = flags;
+  const response = await withClient(flags, (client) => client.get(keysOf(key, prefix), flags));
   if (json === true) terminal.write(rangeJson(response));
   else {
     const line = keysOnly ? keyLine : prefix === true ? pairLine : valueLine;
@@ -61,23 +55,16 @@ export async function get(key: string, flags: GetFlags, terminal: Terminal): Pro
 
 /** Sets a key; the value `-` is read from standard input. */
 export async function put(key: string, value: string, flags: PutFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { lease = "", json } = flags;
+  const { lease, json } = flags;
   const bytes = value === "-" ? await buffer(process.stdin) : Buffer.from(value);
-  const response = await withClient(flags, (client) =>
-    client.call(METHODS.put, { key: rangeOf(keysOf(key)).key, value: bytes, lease }),
-  );
-  const revision = response.header?.revision ?? 0;
+  const revision = await withClient(flags, (client) => client.put(checked(key), bytes, lease));
   terminal.write(json === true ? `${JSON.stringify({ revision })}\n` : `OK, revision ${revision}\n`);
   return EXIT.fine;
 }
 
 /** Deletes a key, or all keys with a prefix. */
 export async function del(key: string, flags: DeleteFlags, terminal: Terminal): Promise<ExitStatus> {
-  const response = await withClient(flags, (client) =>
-    client.call(METHODS.deleteRange, rangeOf(keysOf(key, flags.prefix))),
-  );
-  const { deleted } = response;
-  const revision = response.header?.revision ?? 0;
+  const { deleted, revision } = await withClient(flags, (client) => client.delete(keysOf(key, flags.prefix)));
   terminal.write(
     flags.json === true ? `${JSON.stringify({ deleted, revision })}\n` : `${counted(deleted, "key")} deleted\n`,
   );
@@ -93,11 +80,7 @@ export async function compact(
   flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const compacted = await withClient(flags, async (client) => {
-    const to = revision ?? (await client.call(METHODS.range, { key: Buffer.from("\0") })).header!.revision;
-    await client.call(METHODS.compact, { revision: to, physical: false });
-    return to;
-  });
+  const compacted = await withClient(flags, (client) => client.compact(revision));
   const json = `${JSON.stringify({ revision: compacted })}\n`;
   terminal.write(flags.json === true ? json : `compacted to revision ${compacted}\n`);
   return EXIT.fine;
@@ -109,26 +92,22 @@ export async function watch(key: string, flags: WatchFlags, terminal: Terminal):
   const onSignal = (): void => stop.abort();
   process.once("SIGINT", onSignal);
   process.once("SIGTERM", onSignal);
-  const options = {
-    after: flags.rev === undefined ? undefined : flags.rev - 1,
-    allowsFuture: true,
-    signal: stop.signal,
-  };
+  const after = flags.rev === undefined ? undefined : flags.rev - 1;
   const format = flags.json === true ? eventJson : eventLine;
   await withClient(flags, async (client) => {
-    for await (const { events } of followEvents(client, keysOf(key, flags.prefix), options)) {
-      for (const event of events) terminal.write(format(event));
-    }
+    for await (const event of client.watch(keysOf(key, flags.prefix), after, stop.signal))
+      terminal.write(format(event));
   });
   return EXIT.fine;
 }
 
-async function withClient<T>(flags: ClientFlags, run: (client: Endpoints) => Promise<T>): Promise<T> {
-  const { protocol, endpoints, options } = targetOf(flags);
-  if (protocol !== "etcd")
-    throw new CliError({ code: "usage", reason: `quorate kv needs etcd addresses, not ${protocol}://` });
-  const { tls, user, password } = options;
-  const client = new Endpoints({ endpoints, tls, user, password, timeoutMs: TIMEOUT_MS, failsFast: true });
+async function withClient<T>(flags: ClientFlags, run: (client: KeySpace) => Promise<T>): Promise<T> {
+  const target = targetOf(flags);
+  const { protocol } = target;
+  if (protocol !== "etcd" && protocol !== "postgres") {
+    throw new CliError({ code: "usage", reason: `quorate kv needs etcd addresses or postgres://, not ${protocol}://` });
+  }
+  const client = (protocol === "etcd" ? etcdKeys : postgresKeys)(target, TIMEOUT_MS);
   try {
     return await run(client);
   } catch (error) {
@@ -141,7 +120,10 @@ async function withClient<T>(flags: ClientFlags, run: (client: Endpoints) => Pro
 }
 
 function keysOf(key: string, isPrefix = false): Keys {
-  if (isPrefix) return { prefix: key };
+  return isPrefix ? { prefix: key } : checked(key);
+}
+
+function checked(key: string): string {
   if (key !== "") return key;
   throw new CliError({ code: "usage", reason: "a key cannot be empty; for all keys use '' --prefix" });
 }

@@ -2,11 +2,23 @@
 
 import { isUtf8 } from "node:buffer";
 
-import {
-  type EventMessage as WatchEvent,
-  type KeyValueMessage as KeyValue,
-  type RangeResponseMessage as RangeResponse,
-} from "@quorate/etcd/wire";
+import type { KeyValueMessage } from "@quorate/etcd/wire";
+
+/** A key and its value. Only etcd has the optional fields. */
+export type KeyValue = Pick<KeyValueMessage, "key" | "value" | "modRevision"> & Partial<KeyValueMessage>;
+
+export interface Pairs {
+  readonly revision: number;
+  readonly count: number;
+  readonly more: boolean;
+  readonly kvs: readonly KeyValue[];
+}
+
+export interface WatchEvent {
+  /** 0 for a put and 1 for a deletion, as in etcd. */
+  readonly type: number;
+  readonly kv?: KeyValue | undefined;
+}
 
 /** A key-value pair in JSON, with `keyBase64` and `valueBase64` for bytes that are not UTF-8. */
 function kvJson(kv: KeyValue): Readonly<Record<string, unknown>> {
@@ -21,8 +33,7 @@ function kvJson(kv: KeyValue): Readonly<Record<string, unknown>> {
   };
 }
 
-export function rangeJson({ header, kvs, more, count }: RangeResponse): string {
-  const revision = header?.revision ?? 0;
+export function rangeJson({ revision, kvs, more, count }: Pairs): string {
   return `${JSON.stringify({ revision, count, more, kvs: kvs.map((kv) => kvJson(kv)) })}\n`;
 }
 

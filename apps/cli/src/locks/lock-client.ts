@@ -1,4 +1,4 @@
-/** What the lock commands need of a service. etcd and ZooKeeper get it from the client library, and Chubby from its own client. */
+/** What the lock commands need of a service. PostgreSQL, etcd and ZooKeeper get it from the client library, and Chubby from its own client. */
 
 import { QuorateError } from "@quorate/calls";
 import { connect, type Keys, type Lock, type LockStatus } from "@quorate/client";
@@ -24,7 +24,7 @@ export interface LockClient {
   close(): Promise<void>;
 }
 
-/** Returns the locks of an etcd or ZooKeeper service. */
+/** Returns the locks of PostgreSQL, etcd or ZooKeeper. */
 export function libraryLocks({ url, options }: Target, timeoutMs: number | undefined): LockClient {
   const q = connect(url, { ...options, timeoutMs });
   return {

@@ -84,7 +84,10 @@ Examples:
 }
 
 function overAnyService(command: Command): Command {
-  return overClient(command, "node addresses, host:port,…: etcd ports, or prefixed with zookeeper:// or chubby://");
+  return overClient(
+    command,
+    "node addresses, host:port,…: etcd ports, or prefixed with zookeeper:// or chubby://; or postgres://…",
+  );
 }
 
 /** Adds the flags of commands that hold a lock. */
