@@ -74,6 +74,7 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addCerts(root, terminal, onEnd);
   addKv(root, terminal, onEnd);
   addLocks(root, terminal, onEnd);
+  addSchema(root, terminal, onEnd);
   addTx(root, terminal, onEnd);
   addChain(root, terminal, onEnd);
   addDocuments(root, terminal, onEnd);
@@ -262,7 +263,7 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 }
 
 function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  const kv = root.command("kv").description("read and write keys of the etcd service");
+  const kv = root.command("kv").description("read and write keys in a cluster or in PostgreSQL");
   const load = () => import("./kv/commands.ts");
   overClient(kv.command("get <key>").description("print a key's value"))
     .option("--prefix", "all keys with the prefix KEY, with their values")
@@ -289,6 +290,28 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .option("--rev <revision>", "start at this revision", natural)
     .addHelpText("after", examples("quorate kv watch jobs/ --prefix", "quorate kv watch x --rev 1"))
     .action(async (key, flags) => onEnd(await (await load()).watch(key, flags, terminal)));
+}
+
+function addSchema(root: Command, terminal: Terminal, onEnd: OnEnd): void {
+  root
+    .command("schema")
+    .argument("<part>", "client or transactions")
+    .argument("<url>", "the database's address")
+    .description("print the SQL that creates Quorate's tables in a database, or apply it")
+    .option("--grant <role>", "the application's role, which may then use the tables (MySQL: USER or USER@HOST)")
+    .option("--apply", "run the SQL as the user in the address, instead of printing it")
+    .option("--password-env <variable>", "environment variable that holds that user's password")
+    .option("--password-file <file>", "file that holds that user's password")
+    .addHelpText(
+      "after",
+      examples(
+        "quorate schema client postgres://db1/shop --grant app",
+        "quorate schema transactions mysql://admin@db2/shop --grant app --apply",
+      ),
+    )
+    .action(async (part, url, flags) =>
+      onEnd(await (await import("./schema/command.ts")).schema(part, url, flags, terminal)),
+    );
 }
 
 function addCompletion(root: Command, terminal: Terminal): void {

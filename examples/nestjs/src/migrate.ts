@@ -1,6 +1,6 @@
 // Runs the migrations as a user who may create tables. The application's own role gets no such right.
 
-import { schemaStatements } from "quorate/transactions";
+import { schemaStatements } from "quorate/schema";
 import { DataSource, type MigrationInterface, type QueryRunner } from "typeorm";
 
 const { ORDERS_ADMIN_URL = "", STOCK_ADMIN_URL = "", APP_ROLE = "app" } = process.env;
@@ -9,7 +9,8 @@ async function migrate(type: "postgres" | "mysql", url: string, own: readonly st
   class CreateShop1767225600000 implements MigrationInterface {
     async up(runner: QueryRunner) {
       // Quorate's tables have a schema of their own, so `migration:generate` will never propose to drop them.
-      for (const sql of [...own, ...schemaStatements(url, { grant: APP_ROLE })]) await runner.query(sql);
+      for (const sql of [...own, ...schemaStatements("transactions", url, { grant: APP_ROLE })])
+        await runner.query(sql);
     }
 
     async down() {

@@ -17,8 +17,6 @@ export {
   type PostgresWork,
   type KeyspacePutOptions,
   type TransactionRunOptions,
-  type SchemaOptions,
-  schemaStatements,
   type DistributedTransaction,
   TransactionAborted,
   Transactions,

@@ -22,19 +22,17 @@ import { messageOf } from "@quorate/kernel";
 import { candidatesOf, type Connections, Directory, type ParticipantAddress } from "./participants/directory.ts";
 import { openParticipant } from "./participants/open.ts";
 import { answerOf, shutDown } from "./participants/participant.ts";
-import { type SchemaOptions, schemaStatements } from "./participants/schema.ts";
 import { perform, systemTimers } from "./tasks.ts";
 
 const CONNECTIONS = 4;
 const CLOCK = ownClock(systemTimers);
 
 /**
- * Creates Quorate's tables in a database and grants their use. It is safe to repeat.
+ * Runs the statements of `quorate schema` in a database.
  * @param address - The database, with a user who may create schemas and grant privileges.
  * @throws ParticipantError. MariaDB and MySQL may have run some of the statements then.
  */
-export async function applySchema(address: ParticipantAddress, options: SchemaOptions): Promise<void> {
-  const statements = schemaStatements(address.url, options);
+export async function applySchema(address: ParticipantAddress, statements: readonly string[]): Promise<void> {
   const database = await openParticipant(candidatesOf({ schema: address })[0]!, 1);
   try {
     if ("execute" in database) await database.execute(statements);

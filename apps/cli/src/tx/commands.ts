@@ -1,7 +1,7 @@
-/** `quorate tx schema | list | show | resolve | participants | add | remove`. */
+/** `quorate tx list | show | resolve | participants | add | remove`. */
 
 import { messageOf } from "@quorate/kernel";
-import { Administration, applySchema, schemaStatements, typeOf } from "@quorate/transactions";
+import { Administration, typeOf } from "@quorate/transactions";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -21,17 +21,12 @@ export interface ResolveFlags extends InspectFlags {
   readonly acknowledge?: boolean;
 }
 
-interface PasswordFlags {
+export interface PasswordFlags {
   readonly passwordEnv?: string;
   readonly passwordFile?: string;
 }
 
 export interface AddFlags extends ClusterFlags, PasswordFlags {}
-
-export interface SchemaFlags extends PasswordFlags {
-  readonly grant?: string;
-  readonly apply?: boolean;
-}
 
 export interface RemoveFlags extends ClusterFlags {
   readonly force?: boolean;
@@ -60,21 +55,6 @@ const ADVICE: Readonly<Record<string, string>> = {
   undecidable:
     "prepared, but none of these databases decides it: give the right address, or restore the deciding database; if that is lost, commit or roll the branch back by hand",
 };
-
-/** Prints the SQL for Quorate's tables, or applies it. @throws CliError if the database refuses a statement. */
-export async function schema(url: string, flags: SchemaFlags, terminal: Terminal): Promise<ExitStatus> {
-  const statements = orUsage(() => schemaStatements(url, { grant: flags.grant }));
-  if (flags.apply !== true) {
-    terminal.write(statements.map((statement) => `${statement};\n`).join(""));
-    return EXIT.fine;
-  }
-  await applySchema({ url, secret: secretOf(flags) }, { grant: flags.grant }).catch((error: unknown) => {
-    throw new CliError({ code: "refused", endpoint: new URL(url).host, reason: messageOf(error) });
-  });
-  const user = flags.grant === undefined ? "" : `, and ${flags.grant} may use them`;
-  terminal.write(`Quorate's tables exist${user}\n`);
-  return EXIT.fine;
-}
 
 /**
  * Lists the transactions that are in doubt. The exit status is 1 if there are any, or if a participant cannot be
@@ -182,7 +162,7 @@ async function withoutCluster<T>(
   }
 }
 
-function secretOf({ passwordEnv, passwordFile }: PasswordFlags): string {
+export function secretOf({ passwordEnv, passwordFile }: PasswordFlags): string {
   if (passwordEnv !== undefined && passwordFile !== undefined) {
     const reason = "--password-env and --password-file cannot be used together";
     throw new CliError({ code: "usage", reason });
@@ -191,7 +171,7 @@ function secretOf({ passwordEnv, passwordFile }: PasswordFlags): string {
   return passwordFile === undefined ? "" : `file:${passwordFile}`;
 }
 
-function orUsage<T>(parse: () => T): T {
+export function orUsage<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {

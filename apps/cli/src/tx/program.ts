@@ -16,7 +16,6 @@ export function addTx(root: Command, terminal: Terminal, onEnd: (status: ExitSta
       "after",
       `
 Examples:
-  quorate tx schema postgres://admin@db1/shop --grant app --apply
   quorate tx list --participant orders=postgres://app@db1/shop --participant stock=mysql://app@db2/stock
   quorate tx add orders postgres://app@db1:5432/orders --password-env ORDERS_PASSWORD
   quorate tx add billing http://billing:8080/transactions
@@ -38,7 +37,6 @@ Examples:
     .option("--abandon <participant>", "give up its branch at this participant, which is permanently lost")
     .option("--acknowledge", "remove it from the list, after you have repaired its heuristic outcomes")
     .action(async (id, flags) => onEnd(await (await load()).resolve(id, flags, terminal)));
-  schemaCommand(tx).action(async (url, flags) => onEnd(await (await load()).schema(url, flags, terminal)));
   overHttp(tx.command("participants").description("list the registered participants")).action(async (flags) =>
     onEnd(await (await load()).participants(flags, terminal)),
   );
@@ -61,14 +59,4 @@ function inBothModes(command: Command): Command {
     "without a cluster: each participant, named as in the application (default: QUORATE_PARTICIPANTS)",
     (pair, earlier: readonly string[] | undefined) => [...(earlier ?? []), pair],
   );
-}
-
-function schemaCommand(tx: Command): Command {
-  return tx
-    .command("schema <url>")
-    .description("print the SQL that creates Quorate's tables in a database, or apply it")
-    .option("--grant <role>", "the application's role, which may then use the tables (MySQL: USER or USER@HOST)")
-    .option("--apply", "run the SQL as the user in the address, instead of printing it")
-    .option("--password-env <variable>", "environment variable that holds that user's password")
-    .option("--password-file <file>", "file that holds that user's password");
 }

@@ -81,8 +81,8 @@ test("without a cluster, the participants are given by name", async () => {
 });
 
 test("the schema is printed with its grants, without a connection", async () => {
-  const print = async (url: string) => (await ask("tx", "schema", url, "--grant", "app")).stdout;
-  assert.match(await print("postgres://db1/shop"), /^CREATE SCHEMA .*^GRANT .* TO "app";$/ms);
+  const print = async (url: string) => (await ask("schema", "transactions", url, "--grant", "app")).stdout;
+  assert.match(await print("postgres://db1/shop"), /CREATE SCHEMA .*^GRANT .* TO "app";$/ms);
   assert.match(await print("mysql://db2/shop"), /^GRANT .* ON `quorate_shop`.branches TO `app`@`%`;$/m);
-  assert.match((await ask("tx", "schema", "http://billing")).stderr, /only a postgres: or mysql:/);
+  assert.match((await ask("schema", "transactions", "http://billing")).stderr, /only a postgres: or mysql:/);
 });

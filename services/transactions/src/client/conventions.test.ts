@@ -12,7 +12,7 @@ import { until } from "@quorate/testkit/wait";
 import { startAccounts, transfer } from "../accounts.fixture.ts";
 import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
-import { OutcomeUnknown, schemaStatements, Transactions } from "./index.ts";
+import { OutcomeUnknown, Transactions } from "./index.ts";
 
 const REASON = new Error("the user has left");
 const CANCELLED = { code: "cancelled", outcome: "never", cause: REASON };
@@ -141,7 +141,6 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
     assert.throws(() => new Transactions(options as never), TypeError, JSON.stringify(options));
   }
   assert.throws(() => pgPool(transactions, "shop"), TypeError);
-  assert.throws(() => schemaStatements(url, { grants: "app" } as never), TypeError);
   await assert.rejects(transactions.run("SELECT 1" as never), TypeError);
   await assert.rejects(
     transactions.run(() => FOREVER, null as never),

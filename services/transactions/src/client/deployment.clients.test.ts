@@ -7,6 +7,7 @@ import { branchId, Commit, nameAt, type RecoveryEvent } from "@quorate/commit/le
 import { until } from "@quorate/testkit/wait";
 
 import { Administration, applySchema } from "../administration.ts";
+import { schemaStatements } from "../participants/schema.ts";
 import { addresses, administer, createDatabase, query, SERVERS, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { type Branch, type Participant, withPassword } from "../participants/participant.ts";
@@ -81,10 +82,13 @@ test("a role that may not create tables is told the command, and works once that
   const asApp = (name: "a" | "m") => withPassword(urls[name].replace("bank@", "app@"), password);
   const transactions = open(t, { participants: { a: asApp("a"), m: asApp("m") } });
   for (const name of ["a", "m"] as const) {
-    await assert.rejects(transactions.run(insertInto(name), { decidedBy: name }), /quorate tx schema .*--grant/);
+    await assert.rejects(
+      transactions.run(insertInto(name), { decidedBy: name }),
+      /quorate schema transactions .*--grant/,
+    );
     const admin = { url: withPassword(admins[name], password) };
-    await applySchema(admin, { grant: "app" });
-    await applySchema(admin, { grant: "app" });
+    await applySchema(admin, schemaStatements(admin.url, "app"));
+    await applySchema(admin, schemaStatements(admin.url, "app"));
   }
   const run = () => transactions.commit(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
   assert.equal((await run()).tx, (await run()).tx);

@@ -4,7 +4,6 @@ export type { KeyspaceWork, KeyspacePutOptions } from "./keyspace-work.ts";
 export type { ParticipantAddress } from "../participants/directory.ts";
 export type { ParticipantHealth } from "@quorate/commit/ledger";
 export type { TransactionRunOptions } from "./run.ts";
-export { type SchemaOptions, schemaStatements } from "../participants/schema.ts";
 export type { PasswordFunction } from "../participants/passwords.ts";
 export type { TransactionStats } from "./stats.ts";
 export type { HttpWork, MariaDbWork, PostgresWork, DistributedTransaction } from "./transaction.ts";

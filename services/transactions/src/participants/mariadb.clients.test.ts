@@ -331,7 +331,7 @@ test("a user that may not create tables can be registered if it may write the ex
   await admin.query("GRANT SELECT ON bank.* TO teller");
   if (isMySql) await admin.query("GRANT XA_RECOVER_ADMIN ON *.* TO teller");
   const teller = { name: "other", type: "mariadb", url: url.replace("bank@", "teller@") } as const;
-  assert.match(await manager.register(teller, password), /quorate tx schema .* --grant teller/);
+  assert.match(await manager.register(teller, password), /quorate schema transactions .* --grant teller/);
   await admin.query("GRANT SELECT, INSERT, DELETE ON quorate_bank.* TO teller");
   assert.equal(await manager.register(teller, password), "");
   assert.equal(await manager.server.unregister("other"), "");

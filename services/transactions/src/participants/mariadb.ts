@@ -70,7 +70,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_DBACCESS_DENIED_ERROR: "the user may not use the database: grant it",
   ER_BAD_DB_ERROR: "the database does not exist: create it",
   ER_NO_SUCH_TABLE:
-    "a table of Quorate is missing: check the address, run quorate tx schema, and with a cluster repeat quorate tx add",
+    "a table of Quorate is missing: check the address, run quorate schema transactions, and with a cluster repeat quorate tx add",
   ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; recovery will end the branch once it is writable",
   ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
@@ -418,7 +418,7 @@ export class MariaDbParticipant implements Participant {
     } catch (error) {
       // If the user lacks the privilege for `XA RECOVER`, MySQL reports that with this misleading error code.
       if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
-      const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}, which quorate tx schema --grant includes`;
+      const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}, which quorate schema transactions --grant includes`;
       throw new ParticipantError(this.name, reason, error);
     }
   }

@@ -68,7 +68,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "3D000": "the database does not exist: create it",
   "42501": "the user lacks a privilege: grant it",
   "42P01":
-    "a table of Quorate is missing: check the address, run quorate tx schema, and with a cluster repeat quorate tx add",
+    "a table of Quorate is missing: check the address, run quorate schema transactions, and with a cluster repeat quorate tx add",
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
   "25006": "the server is a standby: register the address of the primary",
 };

@@ -11,39 +11,28 @@
  * - `keys` holds the idempotency keys of transactions that run without a cluster.
  */
 
-import { checkOptionNames, messageOf } from "@quorate/kernel";
+import { messageOf } from "@quorate/kernel";
+import { partStatements, schemaAdvice, type Tables } from "@quorate/postgres";
 
 import { ParticipantError } from "./participant.ts";
 
-/** Our schema in PostgreSQL. It is not called `quorate`, because a role of that name would have it in its search path. */
+/** Our schema in PostgreSQL. */
 export const POSTGRES_SCHEMA = "quorate_tx";
 
 const KEY_COLUMNS = "digest varchar(64) PRIMARY KEY, tx varchar(64) NOT NULL";
 const PRIVILEGES = "SELECT, INSERT, UPDATE, DELETE";
 
-export interface SchemaOptions {
-  /**
-   * The application's role, which receives the privileges that it needs. In MariaDB and MySQL it is `user` or
-   * `user@host`. Default: no privileges are granted.
-   */
-  readonly grant?: string | undefined;
-}
+export const TRANSACTION_TABLES: Tables = {
+  part: "transactions",
+  schema: POSTGRES_SCHEMA,
+  version: 1,
+  statements: postgresStatements(),
+  inMySql: (url, user) => mariaDbStatements(mariaDbSchema("schema", url), user),
+};
 
-/**
- * Returns the SQL statements that create Quorate's tables in a database, for use in a migration. They are the ones that
- * `quorate tx schema` prints, and are safe to repeat.
- * @param url - The database's address. Only its scheme and the database's name matter.
- * @throws TypeError unless `url` is the address of a database
- * @example
- * for (const sql of schemaStatements("postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
- */
-export function schemaStatements(url: string, options: SchemaOptions = {}): readonly string[] {
-  checkOptionNames(options, { grant: true });
-  const { grant } = options;
-  if (grant !== undefined && typeof grant !== "string") throw new TypeError("grant must be the name of a role");
-  if (/^postgres(ql)?:/.test(url)) return postgresStatements(grant);
-  if (/^(mysql|mariadb):/.test(url)) return mariaDbStatements(mariaDbSchema("schema", url), grant);
-  throw new TypeError("only a postgres: or mysql: database has Quorate's tables");
+/** Returns the statements that create these tables in the database at `url`, and let `role` use them. */
+export function schemaStatements(url: string, role?: string): readonly string[] {
+  return partStatements([TRANSACTION_TABLES], TRANSACTION_TABLES.part, url, role);
 }
 
 /**
@@ -61,16 +50,15 @@ export function mariaDbSchema(participant: string, url: string): string {
 export function schemaError(participant: string, address: string, cause: unknown): ParticipantError {
   const { protocol, host, pathname, username } = new URL(address);
   const role = decodeURIComponent(username) || "ROLE";
-  const command = `quorate tx schema ${protocol}//ADMIN@${host}${pathname} --grant ${role} --apply`;
+  const advice = schemaAdvice(TRANSACTION_TABLES.part, `${protocol}//ADMIN@${host}${pathname}`, role);
   const original = cause instanceof ParticipantError ? (cause.cause ?? cause) : cause;
-  const reason = `Quorate's tables are missing, or the user lacks a privilege on them: run ${command}, or leave out --apply to print the SQL for a migration (${messageOf(original)})`;
+  const reason = `${advice} (${messageOf(original)})`;
   return new ParticipantError(participant, reason, cause);
 }
 
-function postgresStatements(role: string | undefined): readonly string[] {
+function postgresStatements(): readonly string[] {
   const schema = POSTGRES_SCHEMA;
-  const tables = [
-    `CREATE SCHEMA IF NOT EXISTS ${schema}`,
+  return [
     `CREATE TABLE IF NOT EXISTS ${schema}.branches (
   branch text COLLATE "C" CONSTRAINT quorate_branches_pkey PRIMARY KEY,
   state text NOT NULL,
@@ -83,8 +71,6 @@ function postgresStatements(role: string | undefined): readonly string[] {
     `GRANT USAGE ON SCHEMA ${schema} TO PUBLIC`,
     `GRANT SELECT ON ${schema}.identity TO PUBLIC`,
   ];
-  if (role === undefined) return tables;
-  return [...tables, `GRANT ${PRIVILEGES} ON ALL TABLES IN SCHEMA ${schema} TO ${quoted('"', role)}`];
 }
 
 function mariaDbStatements(schema: string, user: string | undefined): readonly string[] {

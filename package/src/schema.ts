@@ -1,0 +1,30 @@
+import { CLIENT_TABLES } from "@quorate/client/tables";
+import { checkOptionNames } from "@quorate/kernel";
+import { partStatements } from "@quorate/postgres";
+import { TRANSACTION_TABLES } from "@quorate/transactions/tables";
+
+export interface SchemaOptions {
+  /**
+   * The application's role, which receives the privileges that it needs. In MariaDB and MySQL it is `user` or
+   * `user@host`. Default: no privileges are granted.
+   */
+  readonly grant?: string | undefined;
+}
+
+/**
+ * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones that
+ * `quorate schema` prints, and are safe to repeat.
+ * @param part - `client` for `connect`, or `transactions` for `quorate/transactions`.
+ * @param url - The database's address. Only its scheme and the database's name matter.
+ * @throws TypeError unless `url` is the address of a database on which that part runs
+ * @example
+ * for (const sql of schemaStatements("client", "postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
+ */
+export function schemaStatements(
+  part: "client" | "transactions",
+  url: string,
+  options: SchemaOptions = {},
+): readonly string[] {
+  checkOptionNames(options, { grant: true });
+  return partStatements([CLIENT_TABLES, TRANSACTION_TABLES], part, url, options.grant);
+}
