@@ -1,0 +1,166 @@
+/** The client on PostgreSQL when its connections fail, and beside the application's own use of `pg`. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { inspect } from "node:util";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+import pg from "pg";
+
+import { connect } from "../index.ts";
+import { RecordingLogger } from "../suites/logger.fixture.ts";
+import { behindProxy, hold, isFree, session, sharedPostgres, untilWaiting, withHost } from "./postgres.fixture.ts";
+import { hexOf } from "./store.ts";
+
+const start = sharedPostgres();
+/** With this lease, an entry that stays behind does not expire during a test. */
+const LONG = { ttlMs: 3_600_000, timeoutMs: 25_000 };
+const OWN = "FROM pg_stat_activity WHERE application_name = 'quorate' AND datname = current_database()";
+
+test("a request for a lock that is unanswered, or arrives late, leaves no entry", async (t) => {
+  const { client, proxy } = await behindProxy(t, (await start(t)).address);
+  const q = client({ timeoutMs: 3000 });
+  await q.get("ready");
+  proxy.loseReplies('"join":[{');
+  await q.lock("job", () => {}, LONG);
+  const delayed = proxy.delayRequest('"join":[{');
+  await q.lock("job", () => {}, LONG);
+  await (await delayed)();
+  assert.deepEqual(await q.locks({ prefix: "" }), []);
+});
+
+test("a release that is lost or unanswered is repeated, and its call succeeds", async (t) => {
+  const { client, proxy } = await behindProxy(t, (await start(t)).address);
+  const q = client({ timeoutMs: 3000 });
+  await q.lock("job", () => proxy.loseRequest('"leave":["'), LONG);
+  await q.lock("job", () => proxy.loseReplies('"leave":["'), LONG);
+  assert.ok(await isFree(q, "job"));
+});
+
+test("a write without an answer is not repeated, and a late one is fenced", async (t) => {
+  const { client, proxy } = await behindProxy(t, (await start(t)).address);
+  const q = client({ timeoutMs: 3000 });
+  const first = await q.put("a", "1");
+  proxy.loseReplies("'commit'");
+  await assert.rejects(q.put("a", "2"), { code: "unavailable", outcome: "unknown" });
+  const delayed = proxy.delayRequest("'commit'");
+  await assert.rejects(q.lock("job", (lock) => lock.put("a", "late")), { outcome: "unknown" });
+  await (await delayed)();
+  assert.deepEqual((await q.list("a")).map(({ value, revision }) => [value, revision]), [["2", first + 1]]);
+});
+
+for (const fault of ["half-open", "killed"]) {
+  test(`a holder keeps its lock, and hints return, after all connections are ${fault}`, async (t) => {
+    const { address, client, sql } = await start(t);
+    const remote = await behindProxy(t, address);
+    const q = remote.client();
+    const lock = await hold(t, q, "job");
+    const [flags] = await Promise.all([q.live("flags/"), q.get("a"), q.get("b")]);
+    const listener = () => sql(`SELECT pid ${OWN} AND query LIKE 'LISTEN%' ORDER BY backend_start DESC`);
+    const before = await until(listener);
+    if (fault === "killed") await sql(`SELECT pg_terminate_backend(pid) ${OWN}`);
+    else remote.proxy.hang();
+    await client().put("flags/new", "on");
+    await until(async () => flags.has("new") && ((await listener()) ?? before) !== before);
+    await Promise.all(["a", "b", "c"].map((key) => lock.put(key, "held")));
+    await lock.release();
+  });
+}
+
+test("a cut-off instance's keys expire for a watch, and its live map logs the outage", async (t) => {
+  const { address, client } = await start(t);
+  const remote = await behindProxy(t, address);
+  const logger = new RecordingLogger();
+  const q = remote.client({ timeoutMs: 2000, logger });
+  await q.live("flags/", undefined, { timeoutMs: 20_000 });
+  await (await q.lease({ ttlMs: 3000 })).put("alive", "yes");
+  const changes = await client().watch("alive");
+  remote.proxy.cut();
+  assert.equal((await changes.next()).value.value, undefined);
+  await until(() => logger.lines.join().includes("cannot reach"));
+  remote.proxy.repair("lost");
+  await until(() => logger.lines.join().includes("has reached"));
+});
+
+test("a write of keys that hangs holds up no lock", async (t) => {
+  const { address, client } = await start(t);
+  const [q, db] = [client({ timeoutMs: 60_000 }), await session(t, address)];
+  const lock = await hold(t, q, "leader", { ttlMs: 3000 });
+  await db.query("BEGIN; SELECT FROM quorate_client.head FOR UPDATE");
+  const writes = Promise.all(Array.from({ length: 10 }, () => lock.put("a", "1")));
+  await q.lock("other", () => pause(4000));
+  await db.query("COMMIT");
+  assert.equal(new Set(await writes).size, 10);
+});
+
+test("a full pool with its own parsers lends its settings and hooks, and is left alone", async (t) => {
+  const { address, name, sql } = await start(t);
+  const types = { getTypeParser: () => () => "parsed" };
+  const pool = new pg.Pool({ host: new URL(address).hostname, user: "bank", password: async () => "secret", database: name, max: 1, types });
+  pool.on("connect", (connection) => connection.query("SET ROLE app"));
+  const busy = await pool.connect();
+  atEnd(t, () => (busy.release(), pool.end()));
+  const q = connect(pool);
+  await q.lock("job", (lock) => lock.put("a", "1"));
+  assert.equal(await q.get("a"), "1");
+  await q.close();
+  assert.equal(await sql("SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'quorate_client'"), "app");
+  assert.deepEqual((await busy.query("SELECT 1 AS one")).rows, [{ one: "parsed" }]);
+  await until(async () => (await sql(`SELECT count(*) ${OWN}`)) === "0");
+});
+
+test("a wrong login is refused, the options replace it, and no error shows a password", async (t) => {
+  const wrong = (await start(t)).address.replace("secret", "hunter2");
+  for (const [address, code] of [[wrong, "refused"], [withHost(wrong, "localhost:1"), "unavailable"]] as const) {
+    await using q = connect(address, { timeoutMs: code === "refused" ? 20_000 : 200 });
+    for (const call of [() => q.put("a", "1"), () => q.lock("a", () => {})]) {
+      const failed = call();
+      await assert.rejects(failed, { code, outcome: "never", message: /authentication failed|ECONNREFUSED/ });
+      assert.doesNotMatch(inspect([failed, q], { depth: 20 }), /hunter2/);
+    }
+  }
+  await using q = connect(wrong, { user: "app", password: "secret" });
+  assert.doesNotMatch(JSON.stringify(await q.members()), /secret|hunter2/);
+  await using secure = connect(wrong, { tls: {}, timeoutMs: 2000 });
+  await assert.rejects(secure.get("a"), /does not support SSL/);
+});
+
+test("a release notifies only the next waiter, and a write makes only the watches of its key read", async (t) => {
+  const { address, client } = await start(t);
+  const [q, db] = [client(), await session(t, address)];
+  const first = await hold(t, q, "job");
+  const second = hold(t, client(), "job");
+  await untilWaiting(q, "job", 1);
+  client().lock("job", () => {}).catch(() => {});
+  await untilWaiting(q, "job", 2);
+  const hints: unknown[] = [];
+  await db.on("notification", ({ payload }) => hints.push(payload)).query("LISTEN quorate_client");
+  await Promise.all([first.release(), second]);
+  const maps = await Promise.all(Array.from({ length: 50 }, (_, n) => q.live(`tenant-${n}/`)));
+  await q.put("tenant-49/a", "1");
+  await until(() => maps[49]!.has("a") && hints.includes("keys"));
+  assert.deepEqual(hints, [(await q.locks("job"))[0]!.holders[0]!.id, "keys"]);
+  const queries = t.mock.method(pg.Client.prototype, "query");
+  await q.put("tenant-7/a", "1");
+  await until(() => maps[7]!.has("a"));
+  assert.ok(!JSON.stringify(queries.mock.calls.map((call) => call.arguments)).includes(hexOf("tenant-0/")));
+});
+
+test("clients that take many locks in different orders neither deadlock nor overlap", async (t) => {
+  const { client, server } = await start(t);
+  const held = new Set<string>();
+  const work = async ({ name }: { name: string }): Promise<void> => {
+    assert.ok(!held.has(name));
+    held.add(name);
+    await pause(1);
+    held.delete(name);
+  };
+  const calls = [1, 7, 11, 13, 299].flatMap((step) => {
+    const q = client();
+    return Array.from({ length: 300 }, (_, n) => q.lock(`order-${(n * step) % 300}`, work));
+  });
+  await Promise.all(calls);
+  assert.doesNotMatch(server.log, /deadlock/);
+});

@@ -1,0 +1,204 @@
+/** One test for each row of the table in docs/reference/postgres.md, on real servers. */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
+
+import { serverAt } from "../suites/servers.fixture.ts";
+import { behindProxy, fence, hold, isFree, session, withHost } from "./postgres.fixture.ts";
+import { ALL_HOLDS, underLoad } from "./workload.fixture.ts";
+
+/** A lease that outlasts every test. */
+const LONG = { ttlMs: 3_600_000 };
+const SHORT = { ttlMs: 3000 };
+const WRITES_LOST = { ...ALL_HOLDS, areKeysLinearizable: false, areInvoicesUnique: false, watch: "compacted" };
+
+async function start(t: TestContext, prepare: (server: PostgresServer) => void = () => {}) {
+  const server = new PostgresServer();
+  atEnd(t, () => server.remove());
+  prepare(server);
+  await server.start();
+  const address = await server.addDatabase("app");
+  const at = (...servers: readonly { url: string }[]) =>
+    serverAt(t, withHost(address, ...servers.map(({ url }) => new URL(url).host)), async () => {});
+  return { server, address, at };
+}
+
+async function startPair(t: TestContext) {
+  const { server: primary, at } = await start(t);
+  const standby = await primary.addStandby();
+  atEnd(t, () => standby.remove());
+  const disconnect = async (): Promise<void> => {
+    await standby.configure("primary_conninfo", "");
+    await until(async () => (await primary.sql("SELECT count(*) FROM pg_stat_replication")) === "0");
+  };
+  const lag = (): Promise<void> => primary.configure("synchronous_standby_names", "").then(disconnect);
+  const promote = (): Promise<unknown> => standby.sql("SELECT pg_promote()");
+  // The standby comes first, so each client has to find the primary.
+  return { primary, standby, at, both: at(standby, primary), disconnect, lag, promote };
+}
+
+test("a crash of PostgreSQL loses nothing, and holders keep their locks", async (t) => {
+  const { server, at } = await start(t);
+  const database = at(server);
+  const leader = await hold(t, database.client(), "leader", LONG);
+  const findings = await underLoad(database, async (progress) => {
+    for (let crashes = 0; crashes < 3; crashes++) {
+      await server.kill();
+      await server.start();
+      await progress();
+    }
+  });
+  assert.deepEqual(findings, ALL_HOLDS);
+  await leader.put("still", "leading");
+  // After a failover, this would have to wait for an hour.
+  await database.client().lock("new", () => {}, { ...LONG, timeoutMs: 20_000 });
+});
+
+test("the promotion of a synchronous standby loses nothing, and holders keep their locks", async (t) => {
+  const { primary, both, promote } = await startPair(t);
+  const leader = await hold(t, both.client(), "leader", LONG);
+  assert.deepEqual(await underLoad(both, () => primary.kill().then(promote)), ALL_HOLDS);
+  await leader.put("still", "leading");
+  assert.equal(await isFree(both.client(), "leader"), false);
+});
+
+test("the promotion of a lagging standby loses writes, but locks stay exclusive and tokens rise", async (t) => {
+  const { primary, both, lag, promote } = await startPair(t);
+  const flags = await both.client().live("flags/");
+  const findings = await underLoad(both, async (progress) => {
+    await lag();
+    await both.client().put("flags/lost", "on");
+    await Promise.all([progress(), until(() => flags.has("lost"))]);
+    await primary.kill();
+    await promote();
+  });
+  assert.deepEqual(findings, WRITES_LOST);
+  await until(() => !flags.has("lost"));
+});
+
+for (const useTimeline of [true, false]) {
+  test(`a holder of which the standby has never heard stops before the next one begins (useTimeline: ${useTimeline})`, async (t) => {
+    const { primary, standby, at, lag, promote } = await startPair(t);
+    const q = at(primary).client({ useTimeline });
+    await q.put("tables", "exist");
+    await lag();
+    // A promoted standby skips up to 32 numbers of a sequence by itself.
+    for (let n = 0; n < 70; n++) await q.lock("job", () => {});
+    const first = await hold(t, q, "job", { ttlMs: 5000 });
+    await promote();
+    await primary.kill();
+    const next = at(standby).client({ useTimeline });
+    const tried = await next.tryLock("job", ({ token }) => [first.signal.aborted, token > first.token], { ttlMs: 5000 });
+    assert.deepEqual(tried, { isAcquired: true, value: [true, true] });
+  });
+}
+
+test("two primaries give a lock two holders, and the promoted one issues the higher token", async (t) => {
+  const { primary, standby, at, lag, promote } = await startPair(t);
+  const q = at(primary).client();
+  await q.put("tables", "exist");
+  await lag();
+  const first = await hold(t, q, "job");
+  await promote();
+  const second = await hold(t, at(standby).client(), "job");
+  await Promise.all([first.put("owner", "first"), second.put("owner", "second")]);
+  assert.ok(second.token > first.token);
+});
+
+test("a write whose wait for the synchronous standby is cancelled has an unknown outcome", async (t) => {
+  const { primary, at, disconnect } = await startPair(t);
+  await primary.sql("ALTER ROLE app SET client_min_messages = error; ALTER ROLE app SET synchronous_commit = local");
+  const q = at(primary).client({ timeoutMs: 60_000 });
+  await q.put("a", "1");
+  await disconnect();
+  await Promise.all([
+    assert.rejects(q.put("a", "2"), { code: "unavailable", outcome: "unknown", message: /synchronous replication/ }),
+    until(() => primary.sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'")),
+  ]);
+});
+
+test("a restored dump loses the later writes, but locks stay exclusive and tokens rise", async (t) => {
+  const { server, address } = await start(t);
+  const database = await behindProxy(t, address);
+  const findings = await underLoad(database, async (progress) => {
+    server.run("pg_dump", "--format=custom", "--file=dump", "app");
+    await progress();
+    await server.addDatabase("restored");
+    server.run("pg_restore", "--dbname=restored", "dump");
+await progress();
+    const forgotten = await hold(t, database.client(), "job", { ttlMs: 5000 });
+    database.proxy.cut();
+    await server.sql("DROP DATABASE app WITH (FORCE)");
+    await server.sql("ALTER DATABASE restored RENAME TO app");
+    const direct = serverAt(t, address, async () => {}).client();
+    assert.ok(await direct.lock("job", () => forgotten.signal.aborted, { ttlMs: 5000 }));
+    database.proxy.repair("lost");
+  });
+  assert.deepEqual(findings, WRITES_LOST);
+});
+
+test("a full pooler is an outage, which costs holders their locks but loses nothing", async (t) => {
+  const { server, at } = await start(t);
+  const pooler = new PgBouncer(server);
+  atEnd(t, () => pooler.remove());
+  await pooler.start(1);
+  const database = at(pooler);
+  const findings = await underLoad(database, async () => {
+    const leader = await hold(t, database.client(), "leader", SHORT);
+    const slow = await session(t, database.address);
+    await slow.query("BEGIN");
+    await assert.rejects(database.client().get("a", { timeoutMs: 500 }), { code: "unavailable", outcome: "never" });
+    assert.ok(await at(server).client().lock("leader", () => leader.signal.aborted));
+    await slow.query("COMMIT");
+  });
+  assert.deepEqual(findings, ALL_HOLDS);
+});
+
+test("when the database's clock jumps forward, a lock passes on before its holder knows, but fencing holds", async (t) => {
+  const { server, address, at } = await start(t, (each) => each.shiftClock(0));
+  const [database, remote] = [at(server), await behindProxy(t, address)];
+  const findings = await underLoad(database, async () => {
+    const first = await hold(t, remote.client(), "job", { ttlMs: 200_000 });
+    remote.proxy.cut();
+    server.shiftClock(300);
+    assert.deepEqual([await isFree(database.client(), "job"), first.signal.aborted], [true, false]);
+    await assert.rejects(fence(await session(t, address), first), { code: "QR001" });
+    remote.proxy.repair("late");
+    await assert.rejects(first.put("late", ""), { code: "lost" });
+  });
+  assert.deepEqual({ ...findings, isLockExclusive: true }, ALL_HOLDS);
+});
+
+test("when the database's clock jumps back, nothing is lost, but a dead holder's lock lasts longer", async (t) => {
+  const { server, at } = await start(t, (each) => each.shiftClock(0));
+  const database = at(server);
+  const findings = await underLoad(database, async () => {
+    const [dead, q] = [database.client(), database.client()];
+    await hold(t, dead, "job", SHORT);
+    await dead.close({ timeoutMs: 0 });
+    server.shiftClock(-300);
+    await assert.rejects(q.lock("job", () => {}, { timeoutMs: 2 * SHORT.ttlMs }), { code: "busy" });
+    await q.breakLock("job");
+    assert.ok(await isFree(q, "job"));
+    // A restart makes tokens jump to the clock, but never back to it.
+    await server.stop();
+    await server.start();
+  });
+  assert.deepEqual(findings, ALL_HOLDS);
+});
+
+for (const isolation of ["repeatable read", "serializable"]) {
+  test(`unusual defaults change nothing: ${isolation}, and a crash with synchronous_commit off`, async (t) => {
+    const { server, at } = await start(t);
+    await server.configure("default_transaction_isolation", isolation);
+    await server.configure("synchronous_commit", "off");
+    await server.configure("wal_writer_delay", "10s");
+    assert.deepEqual(await underLoad(at(server), () => server.kill().then(() => server.start())), ALL_HOLDS);
+    assert.doesNotMatch(server.log, /could not serialize|deadlock/);
+  });
+}
