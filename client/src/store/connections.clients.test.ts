@@ -27,7 +27,9 @@ test("a request for a lock that is unanswered, or arrives late, leaves no entry"
   await q.lock("job", () => {}, LONG);
   const delayed = proxy.delayRequest('"join":[{');
   await q.lock("job", () => {}, LONG);
-  await (await delayed)();
+  await (
+    await delayed
+  )();
   assert.deepEqual(await q.locks({ prefix: "" }), []);
 });
 
@@ -46,9 +48,42 @@ test("a write without an answer is not repeated, and a late one is fenced", asyn
   proxy.loseReplies("'commit'");
   await assert.rejects(q.put("a", "2"), { code: "unavailable", outcome: "unknown" });
   const delayed = proxy.delayRequest("'commit'");
-  await assert.rejects(q.lock("job", (lock) => lock.put("a", "late")), { outcome: "unknown" });
-  await (await delayed)();
-  assert.deepEqual((await q.list("a")).map(({ value, revision }) => [value, revision]), [["2", first + 1]]);
+  await assert.rejects(
+    q.lock("job", (lock) => lock.put("a", "late")),
+    { outcome: "unknown" },
+  );
+  await (
+    await delayed
+  )();
+  assert.deepEqual(
+    (await q.list("a")).map(({ value, revision }) => [value, revision]),
+    [["2", first + 1]],
+  );
+});
+
+test("concurrent writes share transactions, but each keeps its own revision, signal and outcome", async (t) => {
+  const { address, sql } = await start(t);
+  const { client, proxy } = await behindProxy(t, address);
+  const q = client();
+  const revisions = await Promise.all(Array.from({ length: 500 }, (_, n) => q.put(`k${n}`, "")));
+  assert.equal(new Set(revisions).size, 500);
+  assert.equal(await sql("SELECT count(DISTINCT xmin::text) FROM quorate_client.keys"), "6");
+
+  const [early, late] = [new AbortController(), new AbortController()];
+  const delayed = proxy.delayRequest(hexOf("unanswered"));
+  const calls = [
+    q.put("first", ""),
+    assert.rejects(q.put("cancelled", "", { signal: early.signal }), { code: "cancelled", outcome: "never" }),
+    assert.rejects(q.put("sent", "", { signal: late.signal }), { code: "cancelled", outcome: "unknown" }),
+    assert.rejects(q.put("unanswered", ""), { code: "unavailable", outcome: "unknown" }),
+  ];
+  early.abort();
+  const deliver = await delayed;
+  late.abort();
+  await Promise.all(calls);
+  assert.equal(await q.get("unanswered"), undefined);
+  await deliver();
+  assert.deepEqual([await q.get("cancelled"), await q.get("sent")], [undefined, ""]);
 });
 
 for (const fault of ["half-open", "killed"]) {
@@ -98,7 +133,14 @@ test("a write of keys that hangs holds up no lock", async (t) => {
 test("a full pool with its own parsers lends its settings and hooks, and is left alone", async (t) => {
   const { address, name, sql } = await start(t);
   const types = { getTypeParser: () => () => "parsed" };
-  const pool = new pg.Pool({ host: new URL(address).hostname, user: "bank", password: async () => "secret", database: name, max: 1, types });
+  const pool = new pg.Pool({
+    host: new URL(address).hostname,
+    user: "bank",
+    password: async () => "secret",
+    database: name,
+    max: 1,
+    types,
+  });
   pool.on("connect", (connection) => connection.query("SET ROLE app"));
   const busy = await pool.connect();
   atEnd(t, () => (busy.release(), pool.end()));
@@ -113,7 +155,10 @@ test("a full pool with its own parsers lends its settings and hooks, and is left
 
 test("a wrong login is refused, the options replace it, and no error shows a password", async (t) => {
   const wrong = (await start(t)).address.replace("secret", "hunter2");
-  for (const [address, code] of [[wrong, "refused"], [withHost(wrong, "localhost:1"), "unavailable"]] as const) {
+  for (const [address, code] of [
+    [wrong, "refused"],
+    [withHost(wrong, "localhost:1"), "unavailable"],
+  ] as const) {
     await using q = connect(address, { timeoutMs: code === "refused" ? 20_000 : 200 });
     for (const call of [() => q.put("a", "1"), () => q.lock("a", () => {})]) {
       const failed = call();
@@ -133,7 +178,9 @@ test("a release notifies only the next waiter, and a write makes only the watche
   const first = await hold(t, q, "job");
   const second = hold(t, client(), "job");
   await untilWaiting(q, "job", 1);
-  client().lock("job", () => {}).catch(() => {});
+  client()
+    .lock("job", () => {})
+    .catch(() => {});
   await untilWaiting(q, "job", 2);
   const hints: unknown[] = [];
   await db.on("notification", ({ payload }) => hints.push(payload)).query("LISTEN quorate_client");

@@ -11,7 +11,10 @@ import { fence, hold, isFree, session, sharedPostgres, untilWaiting } from "./po
 const LOST = { code: "QR001", message: "the lock jöb is lost" };
 const SHORT = { ttlMs: 3000 };
 
-for (const [way, start] of [["directly", sharedPostgres()], ["through PgBouncer", sharedPostgres(true)]] as const) {
+for (const [way, start] of [
+  ["directly", sharedPostgres()],
+  ["through PgBouncer", sharedPostgres(true)],
+] as const) {
   test(`${way}: fence fails for a lock that was released or broken, and for a caller that only waits`, async (t) => {
     const { address, client } = await start(t);
     const [q, db] = [client(), await session(t, address)];
@@ -36,7 +39,11 @@ for (const [way, start] of [["directly", sharedPostgres()], ["through PgBouncer"
       await fence(db, lock);
       const next = other.lock("jöb", () => sql("TABLE written"));
       await untilWaiting(other, "jöb", 1);
-      await (end === "released" ? lock.release() : end === "broken" ? other.breakLock("jöb") : q.close({ timeoutMs: 0 }));
+      await (end === "released"
+        ? lock.release()
+        : end === "broken"
+          ? other.breakLock("jöb")
+          : q.close({ timeoutMs: 0 }));
       await until(async () => (await other.locks("jöb"))[0]?.holders.length === 0);
       await assert.rejects(fence(await session(t, address), lock), LOST);
       assert.equal(await isFree(other, "jöb"), false);
@@ -54,7 +61,10 @@ for (const [way, start] of [["directly", sharedPostgres()], ["through PgBouncer"
     await hold(t, dead, "other", SHORT);
     await dead.close({ timeoutMs: 0 });
     await q.lock("other", () => pause(500));
-    await assert.rejects(other.lock("jöb", () => {}, { timeoutMs: 1000 }), { code: "busy" });
+    await assert.rejects(
+      other.lock("jöb", () => {}, { timeoutMs: 1000 }),
+      { code: "busy" },
+    );
     await untilWaiting(other, "jöb", 0);
     await lock.put("still", "held");
     await db.query("COMMIT");

@@ -93,7 +93,9 @@ for (const useTimeline of [true, false]) {
     await promote();
     await primary.kill();
     const next = at(standby).client({ useTimeline });
-    const tried = await next.tryLock("job", ({ token }) => [first.signal.aborted, token > first.token], { ttlMs: 5000 });
+    const tried = await next.tryLock("job", ({ token }) => [first.signal.aborted, token > first.token], {
+      ttlMs: 5000,
+    });
     assert.deepEqual(tried, { isAcquired: true, value: [true, true] });
   });
 }
@@ -118,7 +120,11 @@ test("a write whose wait for the synchronous standby is cancelled has an unknown
   await disconnect();
   await Promise.all([
     assert.rejects(q.put("a", "2"), { code: "unavailable", outcome: "unknown", message: /synchronous replication/ }),
-    until(() => primary.sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'")),
+    until(() =>
+      primary.sql(
+        "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'",
+      ),
+    ),
   ]);
 });
 
@@ -130,7 +136,7 @@ test("a restored dump loses the later writes, but locks stay exclusive and token
     await progress();
     await server.addDatabase("restored");
     server.run("pg_restore", "--dbname=restored", "dump");
-await progress();
+    await progress();
     const forgotten = await hold(t, database.client(), "job", { ttlMs: 5000 });
     database.proxy.cut();
     await server.sql("DROP DATABASE app WITH (FORCE)");
@@ -153,7 +159,11 @@ test("a full pooler is an outage, which costs holders their locks but loses noth
     const slow = await session(t, database.address);
     await slow.query("BEGIN");
     await assert.rejects(database.client().get("a", { timeoutMs: 500 }), { code: "unavailable", outcome: "never" });
-    assert.ok(await at(server).client().lock("leader", () => leader.signal.aborted));
+    assert.ok(
+      await at(server)
+        .client()
+        .lock("leader", () => leader.signal.aborted),
+    );
     await slow.query("COMMIT");
   });
   assert.deepEqual(findings, ALL_HOLDS);
@@ -182,7 +192,10 @@ test("when the database's clock jumps back, nothing is lost, but a dead holder's
     await hold(t, dead, "job", SHORT);
     await dead.close({ timeoutMs: 0 });
     server.shiftClock(-300);
-    await assert.rejects(q.lock("job", () => {}, { timeoutMs: 2 * SHORT.ttlMs }), { code: "busy" });
+    await assert.rejects(
+      q.lock("job", () => {}, { timeoutMs: 2 * SHORT.ttlMs }),
+      { code: "busy" },
+    );
     await q.breakLock("job");
     assert.ok(await isFree(q, "job"));
     // A restart makes tokens jump to the clock, but never back to it.

@@ -118,16 +118,8 @@ class Memory implements Operations {
     return { revision: this.revision, keys: null };
   }
 
-  commit({ changes, conditions, holder, owner }: StoreCommit): Committed {
-    const needed = holder ?? owner;
-    if (needed !== undefined && this.valid(needed) === undefined) return { type: "lost" };
-    if (conditions.some(({ key, revision }) => (this.keys.get(key)?.row[2] ?? 0) !== revision))
-      return { type: "conflict" };
-    const writes = changes.flatMap((change): (readonly [Hex, Hex | null])[] =>
-      "key" in change ? [[change.key, change.value]] : this.rowsIn(change).map(([key]) => [key, null]),
-    );
-    this.write(writes, owner);
-    return { type: "committed", revision: this.revision, deleted: writes.filter(([, value]) => value === null).length };
+  commit(commits: readonly StoreCommit[]): readonly Committed[] {
+    return commits.map((commit) => this.apply(commit));
   }
 
   lease({ ttlMs }: RequestOf<"lease">): string {
@@ -170,6 +162,18 @@ class Memory implements Operations {
 
   expireKeys(): void {
     for (const id of this.keyLeases.keys()) if (this.valid(id) === undefined) this.revoke({ id });
+  }
+
+  private apply({ changes, conditions, holder, owner }: StoreCommit): Committed {
+    const needed = holder ?? owner;
+    if (needed !== undefined && this.valid(needed) === undefined) return { type: "lost" };
+    if (conditions.some(({ key, revision }) => (this.keys.get(key)?.row[2] ?? 0) !== revision))
+      return { type: "conflict" };
+    const writes = changes.flatMap((change): (readonly [Hex, Hex | null])[] =>
+      "key" in change ? [[change.key, change.value]] : this.rowsIn(change).map(([key]) => [key, null]),
+    );
+    this.write(writes, owner);
+    return { type: "committed", revision: this.revision, deleted: writes.filter(([, value]) => value === null).length };
   }
 
   /** There is nothing to cancel here, because every request is answered. */

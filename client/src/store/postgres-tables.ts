@@ -424,7 +424,7 @@ const ENTRANCE = [
         WHEN 'read' THEN RETURN read(request);
         WHEN 'changes' THEN RETURN changes(request);
         WHEN 'touched' THEN RETURN touched(request);
-        WHEN 'commit' THEN RETURN commit(request);
+        WHEN 'commit' THEN RETURN (SELECT json_agg(commit(item)) FROM jsonb_array_elements(request) AS item);
         WHEN 'lease' THEN RETURN lease(request);
       END CASE;
     END`,

@@ -21,6 +21,7 @@ import type {
 import { keepProcessRunning, orAborted } from "../signals.ts";
 import type { Trouble } from "../trouble.ts";
 import { lostLease } from "../validity.ts";
+import { Commits } from "./commits.ts";
 import {
   checkSize,
   hexOf,
@@ -43,6 +44,7 @@ export class StoreService implements Service {
   readonly hasSnapshots = true;
   private readonly store: Store;
   private readonly watches: Watches;
+  private readonly commits: Commits;
   private readonly sync: Sync;
   /** The revocations of leases that are under way. `close` waits for them. */
   private readonly revoking = new Set<Promise<unknown>>();
@@ -50,6 +52,7 @@ export class StoreService implements Service {
   constructor(store: Store, timeoutMs: number) {
     this.store = store;
     this.watches = new Watches(store);
+    this.commits = new Commits(store, timeoutMs);
     this.sync = new Sync(store, this.watches, timeoutMs);
   }
 
@@ -74,7 +77,7 @@ export class StoreService implements Service {
       holder: place?.id,
       owner,
     };
-    const result = await this.store.call("commit", request, { limit });
+    const result = await this.commits.add(request, bytes, limit);
     if (!this.store.isListening) this.watches.onHint();
     return result;
   }

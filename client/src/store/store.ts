@@ -105,7 +105,8 @@ export interface Operations {
   changes(request: Range & { readonly after: number | undefined }): Page | "compacted";
   /** Lists the keys that have changed after a revision. `keys` is null if there are many, or if the store cannot tell. */
   touched(request: { readonly after: number }): { readonly revision: number; readonly keys: readonly Hex[] | null };
-  commit(request: StoreCommit): Committed;
+  /** Applies commits in their order, each as a revision of its own. */
+  commit(request: readonly StoreCommit[]): readonly Committed[];
   /** Creates a lease for keys, and returns its id. */
   lease(request: { readonly ttlMs: number }): string;
   /** Ends such a lease, and deletes its keys. */

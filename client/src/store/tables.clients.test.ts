@@ -24,13 +24,21 @@ test("twenty instances can start at once on an empty database", async (t) => {
 
 test("a second role is told how to get its privileges, and the migration can be repeated while locks are in use", async (t) => {
   const { address, sql } = await start(t);
-  await sql("CREATE ROLE worker LOGIN PASSWORD 'secret'; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC");
+  await sql(
+    "CREATE ROLE worker LOGIN PASSWORD 'secret'; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC",
+  );
   const own = address.replace("app:", "worker:");
   await using q = connect(own);
-  const refused = { code: "refused", message: /run quorate schema client postgres:\/\/ADMIN@\S+\/test\d+ --grant worker --apply/ };
+  const refused = {
+    code: "refused",
+    message: /run quorate schema client postgres:\/\/ADMIN@\S+\/test\d+ --grant worker --apply/,
+  };
   await assert.rejects(q.get("a"), refused);
   await sql(migration());
-  await assert.rejects(q.lock("job", () => {}), refused);
+  await assert.rejects(
+    q.lock("job", () => {}),
+    refused,
+  );
   await sql(migration("worker"));
   await q.lock("job", async (lock) => {
     const db = await session(t, own);
@@ -54,7 +62,10 @@ test("tables of another version are neither used nor overwritten", async (t) => 
 test("a server that hides its timeline is refused, and the error names the option", async (t) => {
   const { address, client, sql } = await start(t);
   await sql("REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC");
-  await assert.rejects(client().get("a"), { code: "refused", message: /useTimeline: false, or add use_timeline=false/ });
+  await assert.rejects(client().get("a"), {
+    code: "refused",
+    message: /useTimeline: false, or add use_timeline=false/,
+  });
   await client({ useTimeline: false }).lock("job", (lock) => lock.put("a", "1"));
   await using q = connect(`${address}?use_timeline=false`);
   assert.equal(await q.get("a"), "1");

@@ -29,7 +29,10 @@ export const ALL_HOLDS: Findings = {
 };
 
 /** Runs the workload around `faults`, which can call `progress` to wait until more work has succeeded. */
-export async function underLoad({ client }: Server, faults: (progress: () => Promise<void>) => Promise<unknown>): Promise<Findings> {
+export async function underLoad(
+  { client }: Server,
+  faults: (progress: () => Promise<void>) => Promise<unknown>,
+): Promise<Findings> {
   const work = new Workload();
   const q = client();
   const watching = follow(await q.watch("invoice"));
@@ -41,7 +44,9 @@ export async function underLoad({ client }: Server, faults: (progress: () => Pro
     const wanted = work.invoices.length + 20;
     await until("more invoices are issued", () => work.invoices.length >= wanted, 60_000);
   };
-  const script = progress().then(() => faults(progress)).then(progress);
+  const script = progress()
+    .then(() => faults(progress))
+    .then(progress);
   await Promise.all([...callers, script.finally(() => (work.isOver = true))]);
   // The read finds a working connection, so that the write's outcome is known.
   const last = Number(await q.get("invoice"));
@@ -54,11 +59,18 @@ export async function underLoad({ client }: Server, faults: (progress: () => Pro
     isLockExclusive: verdicts[1] === "linearizable",
     doTokensRise: work.tokens.every((token, index) => token > (work.tokens[index - 1] ?? 0)),
     areInvoicesUnique: new Set(work.invoices).size === work.invoices.length,
-    watch: seen === "compacted" ? seen : seen.length === last && seen.every((n, index) => n === index + 1) ? "complete" : "wrong",
+    watch:
+      seen === "compacted"
+        ? seen
+        : seen.length === last && seen.every((n, index) => n === index + 1)
+          ? "complete"
+          : "wrong",
   };
 }
 
-async function follow(changes: AsyncIterable<{ readonly value: string | undefined }>): Promise<readonly number[] | "compacted"> {
+async function follow(
+  changes: AsyncIterable<{ readonly value: string | undefined }>,
+): Promise<readonly number[] | "compacted"> {
   const seen: number[] = [];
   try {
     for await (const { value } of changes) {
@@ -82,7 +94,9 @@ class Workload {
 
   async repeat(step: () => Promise<void>): Promise<void> {
     while (!this.isOver) {
-      await step().catch((error: unknown) => assert.ok(hasCode(error, "unavailable", "lost", "conflict"), String(error)));
+      await step().catch((error: unknown) =>
+        assert.ok(hasCode(error, "unavailable", "lost", "conflict"), String(error)),
+      );
       await pause(10);
     }
   }
