@@ -1,5 +1,5 @@
 /**
- * The process in which the benchmark `locks` makes its calls: `node callers.js quorate|redlock PROJECT ADDRESSES`. It loads its library
+ * The process in which the benchmarks of locks make their calls: `node callers.js quorate|redlock|verrou PROJECT ADDRESSES`. It loads its library
  * from the project's `node_modules`, as an application would, and runs one load for each message from its parent.
  */
 
@@ -15,7 +15,10 @@ export interface Load {
 }
 
 export interface Measured {
+  readonly calls: number;
   readonly perSecond: number;
+  /** The duration of the longest call, as a multiple of the median. */
+  readonly longestToMedian: number;
   /** This process's CPU time for each call, in microseconds. */
   readonly clientUs: number;
 }
@@ -41,18 +44,42 @@ function redlock(): Client {
   return { lock: (name) => locks.using([name], 10_000, nothing), put: (key) => servers[0].set(key, "value") };
 }
 
-const clients = Array.from({ length: CLIENTS }, library === "redlock" ? redlock : quorate);
+function verrou(): Client {
+  const connection = load("knex")({ client: "pg", connection: addresses });
+  const locks = new (load("@verrou/core").LockFactory)(
+    load("@verrou/core/drivers/knex").knexStore({ connection }).factory(),
+  );
+  return {
+    lock: (name) => locks.createLock(name, 10_000).run(nothing),
+    put: () => Promise.reject(new Error("verrou has no keys")),
+  };
+}
+
+const clients = Array.from(
+  { length: CLIENTS },
+  library === "redlock" ? redlock : library === "verrou" ? verrou : quorate,
+);
 
 async function measure({ call, callers, name, ms }: Load): Promise<Measured> {
-  let calls = 0;
+  const durations: number[] = [];
   const [startMs, before] = [performance.now(), process.cpuUsage()];
   const repeat = async (_: unknown, caller: number): Promise<void> => {
-    for (; performance.now() - startMs < ms; calls++)
+    for (let calledMs = startMs; calledMs - startMs < ms; calledMs = performance.now()) {
       await clients[caller % CLIENTS]![call](name ?? `${call}-${caller}`);
+      durations.push(performance.now() - calledMs);
+    }
   };
   await Promise.all(Array.from({ length: callers }, repeat));
   const { user, system } = process.cpuUsage(before);
-  return { perSecond: (1000 * calls) / (performance.now() - startMs), clientUs: (user + system) / calls };
+  const calls = durations.length;
+  const perSecond = (1000 * calls) / (performance.now() - startMs);
+  durations.sort((a, b) => a - b);
+  return {
+    calls,
+    perSecond,
+    longestToMedian: durations.at(-1)! / durations[calls >> 1]!,
+    clientUs: (user + system) / calls,
+  };
 }
 
 process.on("message", (given: Load) => void measure(given).then((measured) => process.send!(measured)));

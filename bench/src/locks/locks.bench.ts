@@ -10,8 +10,6 @@
  * Redlock has no queue, so its callers of one name would mostly sleep between their attempts, and it is left out of that load.
  */
 
-import { fork } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -25,12 +23,7 @@ import { HOST, nextPortBase, startQuorate } from "../clusters.ts";
 import { install, ROOT } from "../package/installed.ts";
 import { report, type Row } from "../report.ts";
 import type { Load, Measured } from "./callers.ts";
-
-interface System {
-  readonly name: string;
-  readonly addresses: readonly string[];
-  readonly run: (load: Load) => Promise<Measured>;
-}
+import { startCallers, type System } from "./systems.ts";
 
 const ROUNDS = 3;
 const ms = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
@@ -40,16 +33,9 @@ const IS_QUICK = process.argv.includes("--quick");
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const cleanups: (() => unknown)[] = [];
 
-function startCallers(name: string, library: string, project: string, addresses: readonly string[]): System {
-  const child = fork(new URL("callers.js", import.meta.url), [library, project, addresses.join(",")]);
-  cleanups.push(() => child.kill());
-  const exited = new AbortController();
-  child.on("exit", () => exited.abort());
-  const run = async (load: Load): Promise<Measured> => {
-    child.send(load);
-    return (await once(child, "message", { signal: exited.signal }))[0];
-  };
-  return { name, addresses, run };
+function untilEnd(system: System): System {
+  cleanups.push(system.stop);
+  return system;
 }
 
 async function quorate(name: string, checkout: string): Promise<System> {
@@ -59,7 +45,7 @@ async function quorate(name: string, checkout: string): Promise<System> {
   cleanups.push(() => cluster.stop());
   await cluster.ready;
   const addresses = cluster.ports.map((port) => `${HOST}:${port}`);
-  return startCallers(name, "quorate", project, addresses);
+  return untilEnd(startCallers(name, "quorate", project, addresses));
 }
 
 async function redlock(): Promise<System> {
@@ -74,7 +60,7 @@ async function redlock(): Promise<System> {
     await server.prints(/Ready to accept connections/);
     return `${HOST}:${port}`;
   });
-  return startCallers("redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting));
+  return untilEnd(startCallers("redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting)));
 }
 
 /** Runs a load on each system in turn, and returns a row for each. The ratio compares the first system's rate with the row's. */
