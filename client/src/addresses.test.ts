@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 
 import { GrpcConnection } from "@quorate/grpc/client";
 
@@ -26,4 +27,62 @@ test("addresses of ZooKeeper can omit their ports, and have one chroot", () => {
   assert.throws(() => readAddresses("zookeeper://a:1/x,b:1/y"), /give one chroot/);
   assert.throws(() => readAddresses("zookeeper://a:1/x//y"), /is not a path/);
   assert.throws(() => readAddresses("http://a:1/x"), /is not a node address/);
+});
+
+test("without an address and without a local cluster, every call fails at its first try, and names the three choices", async (t) => {
+  const error = Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
+  const open = t.mock.method(GrpcConnection, "open", () => Promise.reject(error));
+  await using q = connect();
+  const expected = { code: "unavailable", outcome: "never", message: /postgres:\/\/.*memory:\/\/.*npx quorate up/ };
+  for (const call of [
+    () => q.put("a", ""),
+    () => q.lock("a", () => {}),
+    () => q.watch("a"),
+    () => q.live("a"),
+    () => q.register("a", "b"),
+  ]) {
+    open.mock.resetCalls();
+    await assert.rejects(call, expected);
+    assert.equal(open.mock.callCount(), 3);
+  }
+  await assert.rejects(
+    q.lead("a", () => {}),
+    expected,
+  );
+  await assert.rejects(
+    q.every("a", 1000, () => {}),
+    expected,
+  );
+});
+
+test("a PostgreSQL address can name several servers", () => {
+  for (const given of [
+    "postgresql://app:a,b@c@db1,[::1]:5433/shop?options=a,b@c",
+    "postgres://app@db1/shop, postgres://app@[::1]:5433/shop",
+    ["db1", "postgres://app@[::1]:5433/shop"],
+  ]) {
+    const { endpoints, servers = [] } = readAddresses(given);
+    assert.deepEqual(endpoints, ["db1:5432", "[::1]:5433"]);
+    for (const server of servers) assert.match(server.settings().connectionString!, /\/\/app\b.*\/shop/);
+  }
+  assert.match(readAddresses("postgres://app@/shop?host=/run/postgresql").endpoints[0]!, /\/run\/postgresql/);
+});
+
+test("a mistake in a database's address is reported without its password", () => {
+  for (const given of [
+    ...["hunter2/x", "12/hunter2", "x@hunter2#", "x@hunter2?"].map((password) => `postgres://app:${password}@db/shop`),
+    ...["postgres:/", "jdbc:postgresql://", '"postgres://', "mysql://", ""].map(
+      (start) => `${start}app:hunter2@db/shop`,
+    ),
+    "host=db password=hunter2",
+  ]) {
+    assert.throws(
+      () => connect(given),
+      (error) => error instanceof TypeError && !inspect(error).includes("hunter2"),
+      given,
+    );
+  }
+  assert.throws(() => connect("memory://"), /one name/);
+  assert.throws(() => connect("postgres://db?use_timeline=no"), /true or false/);
+  assert.throws(() => connect("postgres://db?sslmode=disable", { tls: {} }), /either the tls option or sslmode/);
 });

@@ -233,6 +233,7 @@ const LOCKS = [
       wanted bytea := decode(request->>'name', 'hex'); waiter bigint := request->>'waiter';
       item jsonb; entry record; entry_id uuid; new_ttl interval; new_token bigint; was_valid boolean;
       left_ids uuid[] := '{}'; new_tokens bigint[] := '{}'; holders uuid[] := '{}'; ahead int := 0; due timestamptz;
+      -- passed counts the entries before the current one, and rivals those of them for which it has to wait.
       removed int := 0; passed int := 0; passed_exclusive int := 0; rivals int; most_permits bigint;
     BEGIN
       PERFORM pg_advisory_xact_lock(${ADVISORY}, latch(request->>'name'));
@@ -248,6 +249,7 @@ const LOCKS = [
         IF FOUND THEN
           DELETE FROM leases WHERE id = entry_id;
         ELSE
+          -- The entry is pinned or gone. Let it expire now, so that it is deleted once it is no longer pinned.
           UPDATE leases SET ttl = '0', expires = now(), delay = '0' FROM leases AS former
             WHERE leases.id = entry_id AND former.id = entry_id RETURNING former.ttl > '0' INTO was_valid;
         END IF;
@@ -272,6 +274,7 @@ const LOCKS = [
         waiter := least(waiter, new_token);
       END LOOP;
 
+      -- Walk the queue from its front, until no later entry can hold the lock, not even the one with the most permits.
       FOR entry IN SELECT id, token, permits, is_shared, ttl, expires, delay FROM leases WHERE name = wanted ORDER BY token LOOP
         IF entry.expires + entry.delay <= clock_timestamp() AND reap(entry.id) THEN
           removed := removed + 1;
@@ -293,6 +296,7 @@ const LOCKS = [
           due := least(due, failed_over + entry.ttl + entry.delay);
         ELSIF entry.ttl > '0' AND entry.expires > clock_timestamp() THEN
           IF entry.token >= waiter THEN holders := holders || entry.id; END IF;
+          -- Notify the entries that hold the lock only because of this call. The caller learns of its own from the answer.
           IF rivals + removed >= entry.permits AND entry.token IS DISTINCT FROM waiter THEN PERFORM pg_notify('${SCHEMA}', entry.id::text); END IF;
         END IF;
         passed := passed + 1;

@@ -54,6 +54,10 @@ const USUAL_NODES = 3;
 export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   if (flags.dataDir !== undefined) return socketIn(flags.dataDir, flags);
   const given = flags.endpoints !== undefined;
+  if (given && /:.*@|password=/.test(flags.endpoints)) {
+    // The error below would show the password.
+    throw new ServerError({ code: "usage", reason: "this command needs the addresses of a cluster, without a login" });
+  }
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
   const endpoints = raw.map((endpoint) => endpoint.replace(/^(https?|etcd|chubby):\/\//, "").replace(/\/$/, ""));
