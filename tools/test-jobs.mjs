@@ -214,7 +214,7 @@ function onEngine(engine, only) {
 
 /** Runs the client's tests on another release of PostgreSQL than Debian's. */
 function onPostgres(peer) {
-  const prepare = () => void execFileSync("tools/peers.sh", [peer], { stdio: "inherit" });
+  const prepare = async () => (await import("../testkit/dist/peers/installed.js")).installPeer(peer);
   return {
     command: "peers",
     kind: "clients",

@@ -5,7 +5,7 @@
  * fake timers. On `memory://`, however, a unit test wants to skip to a job's next run. So there these times follow the global timers.
  */
 
-import type { Timers } from "@quorate/calls";
+import { LONGEST_TIMER_MS, type Timers } from "@quorate/calls";
 
 export interface Clock {
   /** Returns the milliseconds since 1970 UTC. */
@@ -23,10 +23,10 @@ export interface Clock {
 
 export const REAL_CLOCK: Clock = { now: () => Date.now(), timers: undefined, mostPauseMs: 1000, spreadMs: 100 };
 
-/** Jobs run exactly when they are due, and skipping a day fires few timers. */
+/** Jobs run exactly when they are due, and set no timers in between, each of which would cost a test real time. */
 export const TEST_CLOCK: Clock = {
   now: () => globalThis.Date.now(),
   timers: globalThis,
-  mostPauseMs: 60_000,
+  mostPauseMs: LONGEST_TIMER_MS,
   spreadMs: 0,
 };

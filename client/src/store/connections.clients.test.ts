@@ -141,7 +141,7 @@ test("a full pool with its own parsers lends its settings and hooks, and is left
     max: 1,
     types,
   });
-  pool.on("connect", (connection) => connection.query("SET ROLE app"));
+  pool.on("connect", (connection) => void connection.query("SET ROLE app"));
   const busy = await pool.connect();
   atEnd(t, () => (busy.release(), pool.end()));
   const q = connect(pool);

@@ -136,13 +136,13 @@ class Memory implements Operations {
 
   sync(request: SyncRequest): SyncAnswer {
     const queues = Object.fromEntries(request.queues.map((queue) => [queue.name, this.serve(queue)]));
-    const renewed = request.renew.filter((id) => {
+    const lost = request.renew.filter((id) => {
       const lease = this.valid(id);
       if (lease !== undefined) lease.expires = performance.now() + lease.ttlMs;
-      return lease !== undefined;
+      return lease === undefined;
     });
     const dueMs = untilFirst(Array.from(this.keyLeases.values(), ({ expires }) => expires));
-    return { queues, renewed, keys: request.isWatching ? { revision: this.revision, dueMs } : null };
+    return { queues, lost, keys: request.isWatching ? { revision: this.revision, dueMs } : null };
   }
 
   locks(names: Range): AnswerOf<"locks"> {

@@ -12,6 +12,12 @@ export const SCHEMA = "quorate_client";
 const ADVISORY = 0x51554f52;
 /** A page ends after this many rows, or with the row that reaches this many bytes. */
 const PAGE = { rows: 2000, bytes: 2 ** 20 };
+/**
+ * The settings of the two functions that are called from outside. Those for the planner keep each statement on its index, because these
+ * tables can grow a thousandfold between two runs of ANALYZE.
+ */
+const SETTINGS = `SET search_path = ${SCHEMA}, pg_temp SET plan_cache_mode = force_generic_plan
+  SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`;
 
 /** Returns the statement that creates a function. `comment` says what the function does. */
 function define(comment: string, signature: string, body: string): string {
@@ -214,7 +220,7 @@ const LOCKS = [
   ),
   define(
     "For the application's transactions. It fails if the lock is lost, and otherwise keeps the next holder out until the transaction ends.",
-    `fence(lock_name text, lock_token bigint) RETURNS boolean SET search_path = ${SCHEMA}, pg_temp`,
+    `fence(lock_name text, lock_token bigint) RETURNS boolean\n  ${SETTINGS}`,
     `BEGIN
       IF pin((SELECT id FROM leases WHERE name = convert_to(lock_name, 'UTF8') AND token = lock_token)) THEN RETURN true; END IF;
       RAISE 'the lock % is lost', lock_name USING ERRCODE = 'QR001';
@@ -317,15 +323,15 @@ const LOCKS = [
   define(
     "Serves all locks and leases of one client. It takes the advisory locks in a fixed order, so that two clients cannot deadlock.",
     "sync(request jsonb, failed_over timestamptz) RETURNS json",
-    `DECLARE answers json; renewed uuid[]; key_news json;
+    `DECLARE answers json; lost uuid[]; key_news json;
     BEGIN
       SELECT json_object_agg(item->>'name', queue(item, failed_over)) INTO answers
         FROM (SELECT item FROM jsonb_array_elements(request->'queues') AS item ORDER BY latch(item->>'name')) AS sorted;
       IF request->'renew' <> '[]' THEN
-        WITH done AS (
+        WITH asked AS (SELECT jsonb_array_elements_text(request->'renew')::uuid AS id), done AS (
           UPDATE leases SET expires = clock_timestamp() + ttl
-          WHERE id = ANY (ARRAY(SELECT jsonb_array_elements_text(request->'renew')::uuid)) AND ttl > '0' AND expires > clock_timestamp() RETURNING id)
-        SELECT array_agg(id) INTO renewed FROM done;
+          WHERE id = ANY (ARRAY(TABLE asked)) AND ttl > '0' AND expires > clock_timestamp() RETURNING id)
+        SELECT array_agg(id) INTO lost FROM (TABLE asked EXCEPT TABLE done) AS missing;
       END IF;
       IF (request->>'sweeps')::boolean THEN
         PERFORM reap(id) FROM leases WHERE name IS NOT NULL AND expires + delay < now() - interval '1 minute' LIMIT 10000;
@@ -334,7 +340,7 @@ const LOCKS = [
         SELECT json_build_object('revision', (SELECT revision FROM head), 'dueMs', 1000 * date_part('epoch', min(expires) - clock_timestamp()))
           INTO key_news FROM leases WHERE name IS NULL;
       END IF;
-      RETURN json_build_object('queues', coalesce(answers, '{}'), 'renewed', coalesce(renewed, '{}'), 'keys', key_news);
+      RETURN json_build_object('queues', coalesce(answers, '{}'), 'lost', coalesce(lost, '{}'), 'keys', key_news);
     END`,
   ),
   define(
@@ -393,11 +399,9 @@ const ENTRANCE = [
   ),
   define(
     `The one function that the client calls. If other work has to be done first, it does only that, and returns NULL to be called again.
-    So no locks are held while a large answer travels to a client that may be frozen.
-    The planner's settings keep each statement on its index, because these tables can grow a thousandfold between two ANALYZEs.`,
+    So no locks are held while a large answer travels to a client that may be frozen.`,
     `call(client_version int, use_timeline boolean, operation text, request jsonb) RETURNS json
-  SET search_path = ${SCHEMA}, pg_temp SET lock_timeout = '2s'
-  SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`,
+  ${SETTINGS} SET lock_timeout = '2s'`,
     `DECLARE current_timeline text; last_failover timestamptz; ignored text;
     BEGIN
       IF client_version <> ${SCHEMA}.version() THEN

@@ -157,7 +157,7 @@ export class StoreService implements Service {
         changes: unfinished.splice(0, unfinished.findLastIndex((change) => change.revision <= revision) + 1),
       };
       if (next !== null) {
-        request = { ...request, ...next };
+        Object.assign(request, next);
         continue;
       }
       const running = isBackground ? undefined : keepProcessRunning();

@@ -73,8 +73,8 @@ export interface SyncRequest {
 
 export interface SyncAnswer {
   readonly queues: Readonly<Record<Hex, QueueAnswer>>;
-  /** The leases in `renew` that were still valid. */
-  readonly renewed: readonly string[];
+  /** The leases in `renew` that were no longer valid. */
+  readonly lost: readonly string[];
   /** With `isWatching`: the current revision, and in how many milliseconds the next lease for keys expires. */
   readonly keys: { readonly revision: number; readonly dueMs: number | null } | null;
 }
@@ -89,7 +89,7 @@ export interface StoreCommit {
   readonly owner: string | undefined;
 }
 
-export interface StoredEntry extends Mode {
+interface StoredEntry extends Mode {
   readonly id: string;
   readonly name: Hex;
   readonly token: number;

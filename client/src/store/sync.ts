@@ -246,15 +246,15 @@ export class Sync {
     );
   }
 
-  private onAnswer(request: SyncRequest, { queues, renewed, keys }: SyncAnswer, askedAt: number): void {
+  private onAnswer(request: SyncRequest, { queues, lost, keys }: SyncAnswer, askedAt: number): void {
     const { isListening } = this.store;
     this.answeredAt = performance.now();
     this.backoff.reset();
-    const valid = new Set(renewed);
+    const gone = new Set(lost);
     for (const id of request.renew) {
       const lease = this.kept.get(id);
-      if (valid.has(id)) lease?.validity.renew(askedAt, lease.ttlMs);
-      else lease?.validity.end();
+      if (gone.has(id)) lease?.validity.end();
+      else lease?.validity.renew(askedAt, lease.ttlMs);
     }
     for (const asked of request.queues) {
       const queue = this.queueOf(asked.name);

@@ -21,7 +21,7 @@ export async function loadDriver(): Promise<typeof pg> {
   try {
     const loaded = await import("pg");
     // The package's build turns this import into `require`, whose result has no `default`.
-    return Reflect.get(loaded, "Client") === undefined ? loaded.default : loaded;
+    return Reflect.has(loaded, "default") ? loaded.default : loaded;
   } catch (cause) {
     throw new QuorateError("refused", "postgres:// needs the pg package: npm install pg", "never", { cause });
   }

@@ -13,20 +13,20 @@ import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 const TOOLS = peerFile("tools", "node_modules");
 const GUIDE = [...filesOf("docs/guides/unit-tests.md").values()].join("\n").replaceAll(/^import .*/gm, "");
 /** Checks which clock each time follows. It needs the functions `fake` and `advance`. */
-const CLOCKS = `test("each time follows its clock", async (t) => {
-  fake(t);
+const CLOCKS = `test("each time follows its clock", async () => {
+  fake();
   const HOUR = 3600000, errors = [], dues = [];
   const logger = { debug() {}, info() {}, warn() {}, error: (_, text) => errors.push(text) };
   const [q, other] = [connect("memory://clocks", { logger }), connect("memory://clocks")];
   const flags = await other.live("flags/");
   await Promise.all([1, 2, 3].map(() => q.txn(async (tx) => tx.put("flags/n", (await tx.get("flags/n") ?? "") + "+"))));
-  await advance(0, t);
+  await advance(0);
   assert.equal(flags.get("n"), "+++");
   for (const each of [q, other]) void each.every("hourly", HOUR, ({ due }) => dues.push(due / HOUR));
   void q.every("hanging", 100 * HOUR, () => new Promise(() => {}), { maxRunMs: HOUR });
   await q.lock("held", async (lock) => {
     const waiting = other.lock("held", () => {}, { timeoutMs: HOUR }).catch((error) => error.code);
-    for (let hours = 0; hours < 3; hours++) await advance(HOUR, t);
+    for (let hours = 0; hours < 3; hours++) await advance(HOUR);
     assert.equal(await waiting, "busy");
     await lock.put("still", "held");
   });
@@ -62,12 +62,13 @@ test("the guide's tests pass in Jest, with timers that are fake from the start",
 test("fake timers work in node:test", async () => {
   installed.write(
     "native.js",
-    `${IMPORTS} import { test } from "node:test"; import { setImmediate } from "node:timers/promises";
-    const fake = (t) => t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
-    async function advance(ms, t) { await setImmediate(); t.mock.timers.tick(ms); await setImmediate(); }
+    `${IMPORTS} import { mock, test } from "node:test"; import { setImmediate } from "node:timers/promises";
+    const fake = () => mock.timers.enable({ apis: ["setTimeout", "Date"] });
+    async function advance(ms) { await setImmediate(); mock.timers.tick(ms); await setImmediate(); }
     ${CLOCKS}
-    test("calls finish while all timers are fake", async (t) => {
-      t.mock.timers.enable();
+    test("calls finish while all timers are fake", async () => {
+      mock.timers.reset();
+      mock.timers.enable();
       const q = connect("memory://all");
       for (let n = 0; n < 1000; n++) await q.lock("a", (lock) => lock.put("a", "1"));
     });`,

@@ -1,7 +1,6 @@
 /** `quorate lock ls | info | break | check`. */
 
 import { QuorateError } from "@quorate/calls";
-import { parseSequencer } from "@quorate/chubby/client";
 import { connect, type LockStatus } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
 
@@ -51,7 +50,8 @@ export async function check(sequencer: string, flags: ClientFlags, terminal: Ter
 }
 
 async function isCurrent(sequencer: string, flags: ClientFlags): Promise<boolean> {
-  const path = parseSequencer(sequencer)?.path;
+  // Chubby's own parser would refuse the long tokens of PostgreSQL.
+  const path = /^(?:shared|exclusive)@\d+(\/.*)$/s.exec(sequencer)?.[1];
   if (path === undefined) {
     const reason = `${sequencer} is not a sequencer, such as exclusive@17/backup`;
     throw new CliError({ code: "usage", reason });
