@@ -6,6 +6,11 @@ import { formatAddress, parseAddress } from "@quorate/net";
 /** A `Pool` of the `pg` package. The type is structural, so that a project without `pg` needs none of its types. */
 export interface PostgresPool {
   readonly options: object;
+  readonly totalCount: number;
+}
+
+/** A pool is also an event emitter. */
+interface EmittingPool extends PostgresPool {
   listeners(event: "connect"): readonly unknown[];
 }
 
@@ -48,7 +53,7 @@ export function isPostgresUrl(text: string): boolean {
 }
 
 export function isPool(value: unknown): value is PostgresPool {
-  return typeof value === "object" && value !== null && "options" in value && "listeners" in value;
+  return typeof value === "object" && value !== null && "options" in value && "totalCount" in value;
 }
 
 /**
@@ -105,7 +110,8 @@ function serverOfPool(pool: PostgresPool): Server {
     endpoint: endpointOf(options),
     // The pool hides its password from the spread operator.
     settings: () => ({ ...options, password: options.password }),
-    hooks: () => [options.onConnect, ...pool.listeners("connect")],
+    // The cast is safe because every `pg.Pool` extends EventEmitter.
+    hooks: () => [options.onConnect, ...(pool as EmittingPool).listeners("connect")],
   };
 }
 
