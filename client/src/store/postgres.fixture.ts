@@ -20,6 +20,9 @@ export interface TestDatabase extends Server {
   readonly sql: (text: string) => Promise<unknown>;
 }
 
+/** Killing a process loses no unsynced writes, and syncing all files after a crash can take longer than a call's timeout. */
+const QUICK = ["fsync=off"];
+
 /** Starts one server for the tests of a file. Each test gets a database of its own. */
 export function sharedPostgres(isPooled: boolean = false): (t: TestContext) => Promise<TestDatabase> {
   let starting: ReturnType<typeof start> | undefined;
@@ -45,13 +48,14 @@ export async function startPostgresNodes(isPooled: boolean): Promise<FaultyClust
   const down = new Set<string>();
   let last = Promise.resolve();
   const restart = (): Promise<void> =>
-    (last = last.then(() => server.kill()).then(() => (down.size < 2 ? server.start() : undefined)));
+    (last = last.then(() => server.kill()).then(() => (down.size < 2 ? server.start(QUICK) : undefined)));
   return {
     nodes,
     endpoints: proxies.map((proxy) => withHost(address, proxy.address)),
     leader: async () => "0",
     crash: (name) => (down.add(name), restart()),
-    restart: (name) => (down.delete(name), restart()),
+    // The pause is longer than the clients' backoff, so that consecutive restarts do not add up to one long outage.
+    restart: (name) => (down.delete(name), restart().then(() => pause(2500))),
     cut: async (name) => proxies[Number(name)]!.cut(),
     async freeze(ms) {
       for (const proxy of proxies) proxy.cut();
@@ -64,7 +68,7 @@ export async function startPostgresNodes(isPooled: boolean): Promise<FaultyClust
 
 async function start(isPooled: boolean): Promise<{ server: PostgresServer; host: string; stop: () => Promise<void> }> {
   const server = new PostgresServer();
-  await server.start();
+  await server.start(QUICK);
   const pooler = isPooled ? new PgBouncer(server) : undefined;
   // By default, PgBouncer refuses all logins for 15 s after one has failed, which is longer than a lease lasts.
   await pooler?.start(5, ["server_login_retry = 0"]);
