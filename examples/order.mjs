@@ -1,5 +1,5 @@
 // An order is stored in one database and taken from the stock in another: both happen, or neither.
-// The databases are key spaces of the cluster. order-in-postgres.mjs has the same with SQL.
+// The databases are key spaces of the cluster. order-in-postgres.mts has the same with SQL.
 //
 //     npm install quorate
 //     node order.mjs

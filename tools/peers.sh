@@ -116,7 +116,11 @@ from_project() {
 orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
-  CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
+  # A client of Prisma serves one type of database, so MySQL gets a second one, as the package `prisma-mysql`.
+  sed 's/postgresql/mysql/; /prisma-client-js/a output = "node_modules/prisma-mysql"' schema.prisma >mysql.prisma
+  for schema in schema.prisma mysql.prisma; do
+    CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints --schema $schema >/dev/null
+  done
 }
 
 from_conda() {

@@ -11,15 +11,18 @@ import { eq, sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { integer, pgTable, text } from "drizzle-orm/pg-core";
 import knex from "knex";
-import { mysqlPool } from "quorate/mysql2";
-import { pgPool } from "quorate/pg";
-import { OutcomeUnknown, Transactions } from "quorate/transactions";
+import { fromDrizzle, fromKnex, OutcomeUnknown, Transactions } from "quorate/transactions";
 
 const WORKERS = 4;
 const { participants, accountCount } = JSON.parse(process.argv[2]);
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
+const { checking, savings, loans } = participants;
 const transactions = new Transactions({
-  participants,
+  participants: {
+    checking: withDrizzle(checking),
+    savings: withDrizzle(savings),
+    loans: { url: loans, orm: fromKnex(knex({ client: "mysql2", connection: loans, log: { warn() {} } })) },
+  },
   logger: {
     debug() {},
     info: ({ type, outcome }) => type === "settled" && print({ recovered: outcome }),
@@ -31,40 +34,34 @@ const transactions = new Transactions({
 const accounts = pgTable("accounts", { id: integer(), balance: integer() });
 const entries = pgTable("entries", { transfer: text(), amount: integer() });
 
-function withDrizzle(name) {
-  const db = drizzle({ client: pgPool(transactions, name) });
-  return (transfer, id, amount) =>
-    db.transaction(async (tx) => {
-      const balance = sql`${accounts.balance} + ${amount}`;
-      await tx.update(accounts).set({ balance }).where(eq(accounts.id, id));
-      await tx.insert(entries).values({ transfer, amount });
-    });
+function withDrizzle(url) {
+  const db = drizzle(url);
+  db.$client.on("error", () => {});
+  return { url, orm: fromDrizzle(db) };
 }
 
-function withKnex(name) {
-  const db = knex({ client: "mysql2", connectionPool: mysqlPool(transactions, name) });
-  return (transfer, id, amount) =>
-    db.transaction(async (tx) => {
-      await tx("accounts").where({ id }).increment("balance", amount);
-      await tx("entries").insert({ transfer, amount });
-    });
+async function book(tx, transfer, { name, id, amount }) {
+  if (name === "loans") {
+    await tx.loans("accounts").where({ id }).increment("balance", amount);
+    return tx.loans("entries").insert({ transfer, amount });
+  }
+  const balance = sql`${accounts.balance} + ${amount}`;
+  await tx[name].update(accounts).set({ balance }).where(eq(accounts.id, id));
+  return tx[name].insert(entries).values({ transfer, amount });
 }
-
-const books = [withDrizzle("checking"), withDrizzle("savings"), withKnex("loans")];
 
 /** Moves money between any two accounts, so transfers also deadlock. */
 async function move() {
   const [transfer, amount] = [randomUUID(), randomInt(1, 10)];
   const sides = [-amount, amount].map((each) => {
-    const [book, id] = [books[randomInt(books.length)], randomInt(accountCount)];
-    return () => book(transfer, id, each);
+    return { name: Object.keys(participants)[randomInt(3)], id: randomInt(accountCount), amount: each };
   });
-  const work = async () => {
-    for (const side of sides) await side();
+  const work = async (tx) => {
+    for (const side of sides) await book(tx, transfer, side);
   };
   try {
     // `commit` is the internal part of `run` that knows the name, which the test passes to `quorate tx show`.
-    const { tx } = await transactions.commit(work, { timeoutMs: 3000 });
+    const { tx } = await transactions.commit(work, { timeoutMs: 3000, using: sides.map(({ name }) => name) });
     print({ transfer, outcome: "committed", tx });
   } catch (error) {
     if (error instanceof OutcomeUnknown) print({ transfer, outcome: "unknown", tx: error.tx });

@@ -121,19 +121,10 @@ function documents(): readonly Comparison[] {
 }
 
 function transactions(): readonly Comparison[] {
-  const cell = runBenchmark(["run-cost"], { MS: 700, ONLY: "one update" });
-  const times = (benchmark: string, baseline: string) => {
-    const total = (what: string): number =>
-      1000 * (cell("client ms", { benchmark, what }) + cell("servers ms", { benchmark, what }));
-    return { ...CPU_TIME, ours: total("run"), theirs: total(baseline) };
-  };
-  return [
-    {
-      what: "CPU time, two databases (prepare and commit)",
-      ...times("one update in each (target 1.3)", "bare prepares and commits"),
-    },
-    { what: "CPU time, one database (commit)", ...times("one update in PostgreSQL (target 1.5)", "local transaction") },
-  ];
+  const cell = runBenchmark(["run-cost"], { MS: 700 });
+  const total = (what: string): number => 1000 * (cell("client ms", { what }) + cell("servers ms", { what }));
+  const what = "CPU time, two databases (prepare and commit)";
+  return [{ what, ...CPU_TIME, ours: total("run"), theirs: total("bare prepares and commits") }];
 }
 
 function mesh(): readonly Comparison[] {

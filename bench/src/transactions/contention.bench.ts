@@ -17,7 +17,14 @@ import path from "node:path";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "quorate/transactions";
+import {
+  type TransactionRunOptions,
+  type DistributedTransaction,
+  fromMysql2,
+  fromPg,
+  type Orm,
+  Transactions,
+} from "quorate/transactions";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
@@ -25,9 +32,14 @@ import { HOST, startQuorate } from "../clusters.ts";
 import { report, type Row } from "../report.ts";
 import { compare, repeat } from "./rates.ts";
 
+type Databases = Record<
+  "orders" | "stock",
+  { url: string; secret: string; orm: Orm<{ query(text: string): Promise<unknown> }> }
+>;
+
 interface Load {
   readonly callers: number;
-  readonly work: (tx: DistributedTransaction, caller: number) => Promise<void>;
+  readonly work: (tx: DistributedTransaction<Databases>, caller: number) => Promise<void>;
   readonly options?: TransactionRunOptions;
 }
 
@@ -37,9 +49,9 @@ const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const passwordFile = path.join(directory, "password");
 const addressOf = ({ url }: { readonly url: string }) => url.replace("@", `:${postgres.password}@`);
 
-async function update(tx: DistributedTransaction, id: number, isReversed = false): Promise<void> {
+async function update(tx: DistributedTransaction<Databases>, id: number, isReversed = false): Promise<void> {
   const text = `UPDATE items SET amount = amount + 1 WHERE id = ${id}`;
-  const works = [() => tx.postgres("orders").query(text), () => tx.mariadb("stock").query(text)];
+  const works = [() => tx.orders.query(text), () => tx.stock.query(text)];
   for (const work of isReversed ? works.toReversed() : works) await work();
 }
 
@@ -50,8 +62,20 @@ async function measure(
   loads: Readonly<Record<string, Load>>,
 ): Promise<readonly Row[]> {
   const secret = `file:${passwordFile}`;
-  const participants = { orders: { url: orders, secret }, stock: { url: mariadb.url, secret } };
-  const clients = [0, 1].map(() => new Transactions({ participants, ...(endpoints && { endpoints }) }));
+  const pools = [0, 1].map(
+    () =>
+      [
+        new pg.Pool({ connectionString: addressOf({ url: orders }), max: 20 }),
+        mysql.createPool({ uri: addressOf(mariadb), connectionLimit: 20 }),
+      ] as const,
+  );
+  const clients = pools.map(([p, m]) => {
+    const participants = {
+      orders: { url: orders, secret, orm: fromPg(p) },
+      stock: { url: mariadb.url, secret, orm: fromMysql2(m) },
+    };
+    return new Transactions<Databases>({ participants, endpoints });
+  });
   // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
   const counts = Object.keys(loads).map(() => ({ rejected: 0, "longest ms": 0 }));
@@ -75,6 +99,7 @@ async function measure(
   });
   const best = await compare(Object.fromEntries(rounds));
   await Promise.all(clients.map((client) => client.close()));
+  await Promise.all(pools.flat().map((pool) => pool.end()));
   const floor = [...best.values()].at(-1)!;
   return Array.from(best, ([what, rate], i) => {
     return { what, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2), ...counts[i] };
@@ -82,7 +107,7 @@ async function measure(
 }
 
 async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
-  const sameRows = (tx: DistributedTransaction) => update(tx, 0);
+  const sameRows = (tx: DistributedTransaction<Databases>) => update(tx, 0);
   // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
   // prepare step in that role.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};

@@ -2,9 +2,7 @@
 
 import { Socket } from "node:net";
 
-import { Transactions } from "quorate/transactions";
-import { mysqlPool } from "quorate/mysql2";
-import { pgPool } from "quorate/pg";
+import { fromMysql2, fromPg, Transactions } from "quorate/transactions";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
@@ -17,19 +15,7 @@ export interface Round {
   readonly requests: number;
 }
 
-export type Load =
-  | `${"local" | "run"}${"Postgres" | "MariaDb" | "Five"}`
-  | "setUp"
-  | "withMarker"
-  | "bare"
-  | "runBoth"
-  | "read"
-  | "runRead";
-
-interface Connection {
-  query(text: string): Promise<unknown>;
-  release(): void;
-}
+export type Load = "setUp" | "bare" | "local" | "run";
 
 const CALLERS = 16;
 const ROWS = 10_000;
@@ -41,21 +27,14 @@ const plain = {
   p: new pg.Pool({ connectionString: orders, max: CALLERS, idleTimeoutMillis: 0 }),
   m: mysql.createPool({ uri: stock, connectionLimit: CALLERS }),
 };
-const transactions = /^(run|setUp)/.test(load) ? new Transactions({ participants: { orders, stock } }) : undefined;
-const ours = transactions && { p: pgPool(transactions, "orders"), m: mysqlPool(transactions, "stock").promise() };
-const run = (work: (pools: NonNullable<typeof ours>) => Promise<unknown>) => transactions!.run(() => work(ours!));
+const transactions = /^(run|setUp)/.test(load)
+  ? new Transactions({
+      participants: { orders: { url: orders, orm: fromPg(plain.p) }, stock: { url: stock, orm: fromMysql2(plain.m) } },
+    })
+  : undefined;
 let count = 0;
 let requests = 0;
 const nextUpdate = (): string => `UPDATE items SET amount = amount + 1 WHERE id = ${count++ % ROWS}`;
-const five = (): readonly string[] => Array.from({ length: 5 }, nextUpdate);
-
-async function send(connecting: Promise<Connection>, ...texts: readonly string[]): Promise<void> {
-  const connection = await connecting;
-  for (const text of texts) await connection.query(text);
-  connection.release();
-}
-
-const update = (connecting: Promise<Connection>) => send(connecting, "BEGIN", nextUpdate(), "COMMIT");
 
 const LOADS: Readonly<Record<Load, () => Promise<unknown>>> = {
   async setUp() {
@@ -64,15 +43,16 @@ const LOADS: Readonly<Record<Load, () => Promise<unknown>>> = {
       await Promise.all([plain.p.query(text), plain.m.query(text)]);
     }
     // The first run creates our tables.
-    await LOADS.runBoth();
+    await LOADS.run();
   },
-  localPostgres: () => update(plain.p.connect()),
-  localMariaDb: () => update(plain.m.getConnection()),
-  localFive: () => send(plain.p.connect(), "BEGIN", ...five(), "COMMIT"),
-  /** The least that keeps the outcome of a lost commit: a local transaction that also inserts a marker row. */
-  withMarker() {
-    const commit = `INSERT INTO quorate_tx.branches VALUES ('bench${count}', 'decides'); COMMIT`;
-    return send(plain.p.connect(), "BEGIN", nextUpdate(), commit);
+  /** Two ordinary transactions, which are not atomic together. */
+  async local() {
+    const texts = ["BEGIN", nextUpdate(), "COMMIT"];
+    const [one, other] = await Promise.all([plain.p.connect(), plain.m.getConnection()]);
+    for (const each of texts) await one.query(each);
+    for (const each of texts) await other.query(each);
+    one.release();
+    other.release();
   },
   /** Two-phase commit with no log and no recovery. */
   async bare() {
@@ -85,15 +65,12 @@ const LOADS: Readonly<Record<Load, () => Promise<unknown>>> = {
     one.release();
     other.release();
   },
-  read: () => plain.p.query("SELECT 1"),
-  runPostgres: () => run(({ p }) => update(p.connect())),
-  runMariaDb: () => run(({ m }) => update(m.getConnection())),
-  runBoth: () => run(({ p, m }) => update(p.connect()).then(() => update(m.getConnection()))),
-  runFive: () =>
-    run(async ({ p }) => {
-      for (const text of five()) await p.query(text);
+  run: () =>
+    transactions!.run(async (tx) => {
+      const text = nextUpdate();
+      await tx.orders.query(text);
+      await tx.stock.query(text);
     }),
-  runRead: () => run(({ p }) => p.query("SELECT 1")),
 };
 
 async function round(): Promise<void> {

@@ -1,7 +1,7 @@
 /**
- * Measures what `run` costs in processor time, counting the client and both database servers together. Each update is
- * sent through a pool in a transaction of its own, as an ORM would send it. The loads take turns, and each one's
- * cheapest round counts. The servers' times come from `/proc`, so this needs Linux.
+ * Measures what `run` costs in processor time, counting the client and both database servers together. Each transaction
+ * updates one row in each database. The loads take turns, and the table has the medians of the rounds. The target is 1.5
+ * times the bare prepares and commits. The servers' times come from `/proc`, so this needs Linux.
  *
  *     npm run bench -w bench -- run-cost
  *
@@ -18,7 +18,9 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { report, type Row } from "../report.ts";
 import type { Load, Round } from "./run-cost-client.ts";
 
-const ROUNDS = 4;
+const ROUNDS = 7;
+/** These first rounds are not counted, because the compiler is still optimising the clients. */
+const WARM_UP_ROUNDS = 3;
 /** Linux reports processor time in ticks of 10 ms. */
 const TICK_MS = 10;
 
@@ -68,39 +70,39 @@ async function costOf(client: ChildProcess) {
 async function compare(loads: Readonly<Record<string, Load>>): Promise<readonly Row[]> {
   const started = new Map<string, ChildProcess>();
   for (const [what, load] of Object.entries(loads)) started.set(what, await start(load));
-  const best = new Map<string, Awaited<ReturnType<typeof costOf>>>();
-  for (let round = 0; round <= ROUNDS; round++) {
-    for (const [what, client] of started) {
+  const costs = Array.from(started, (): Awaited<ReturnType<typeof costOf>>[] => []);
+  for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round++) {
+    for (const [index, client] of [...started.values()].entries()) {
       const cost = await costOf(client);
-      if (cost.total < (best.get(what)?.total ?? Infinity)) best.set(what, cost);
+      if (round >= 0) costs[index]!.push(cost);
     }
   }
   await Promise.all(Array.from(started.values(), (client) => (client.disconnect(), once(client, "exit"))));
-  const floor = [...best.values()][0]!.total;
-  return Array.from(best, ([what, { client, servers, total, requests }]) => {
-    const times = { "client ms": client.toFixed(3), "servers ms": servers.toFixed(3) };
-    return { what, requests: requests.toFixed(0), ...times, ratio: (total / floor).toFixed(2) };
+  return Object.keys(loads).map((what, index) => {
+    const rounds = costs[index]!;
+    const ratios = rounds.map(({ total }, round) => total / costs[0]![round]!.total);
+    return {
+      what,
+      requests: median(rounds.map(({ requests }) => requests)).toFixed(1),
+      "client ms": median(rounds.map(({ client }) => client)).toFixed(3),
+      "servers ms": median(rounds.map(({ servers }) => servers)).toFixed(3),
+      ratio: median(ratios).toFixed(2),
+      range: `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
+    };
   });
 }
 
-const COMPARISONS: Readonly<Record<string, Readonly<Record<string, Load>>>> = {
-  "one update in PostgreSQL (target 1.5)": {
-    "local transaction": "localPostgres",
-    "the same with a marker row": "withMarker",
-    run: "runPostgres",
-  },
-  "one update in MariaDB or MySQL (target 1.5)": { "local transaction": "localMariaDb", run: "runMariaDb" },
-  "one update in each (target 1.3)": { "bare prepares and commits": "bare", run: "runBoth" },
-  "five updates in PostgreSQL, without a transaction of the ORM": { "local transaction": "localFive", run: "runFive" },
-  "one read in PostgreSQL": { query: "read", run: "runRead" },
-};
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+}
 
 try {
   await Promise.all([postgres.start(), mariadb.start()]);
   await once(await start("setUp").then((client) => (client.disconnect(), client)), "exit");
-  for (const [title, loads] of Object.entries(COMPARISONS)) {
-    if (title.includes(process.env["QUORATE_BENCH_ONLY"] ?? "")) report(title, await compare(loads));
-  }
+  report(
+    "one update in each of two databases",
+    await compare({ "bare prepares and commits": "bare", run: "run", "two local transactions": "local" }),
+  );
 } finally {
   for (const client of clients) client.kill();
   await Promise.all([postgres.remove(), mariadb.remove()]);

@@ -1,7 +1,9 @@
 import { NestFactory } from "@nestjs/core";
+import { initializeTransactionalContext, StorageDriver } from "typeorm-transactional";
 
 import { AppModule } from "./app.module.js";
 
+initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
 const app = await NestFactory.create(AppModule);
 // On SIGTERM, Nest finishes the running requests and then calls the hook in `TransactionsModule`.
 app.enableShutdownHooks();

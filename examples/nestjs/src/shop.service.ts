@@ -2,6 +2,7 @@ import { ConflictException, Injectable, Logger } from "@nestjs/common";
 import { InjectRepository } from "@nestjs/typeorm";
 import { Transactions } from "quorate/transactions";
 import { MoreThan, Repository } from "typeorm";
+import { Transactional } from "typeorm-transactional";
 
 import { Order, Stock } from "./entities.js";
 
@@ -17,13 +18,19 @@ export class ShopService {
   place(order: Order, signal: AbortSignal) {
     const work = async () => {
       await this.orders.insert(order);
-      const available = { item: order.item, count: MoreThan(0) };
-      const { affected } = await this.stock.decrement(available, "count", 1);
-      if (affected === 0) throw new ConflictException(`${order.item} is sold out`);
+      await this.take(order.item);
       await this.transactions.afterCommit(() => Logger.log(`order ${order.id} is placed`, "Shop"));
     };
     // With the key, a client that got no answer can send the same order again, to any instance.
     return this.transactions.run(work, { key: `order ${order.id}`, signal });
+  }
+
+  /** This method joins the run that calls it. Elsewhere it is an ordinary transaction in the stock's database. */
+  @Transactional({ connectionName: "stock" })
+  async take(item: string) {
+    const available = { item, count: MoreThan(0) };
+    const { affected } = await this.stock.decrement(available, "count", 1);
+    if (affected === 0) throw new ConflictException(`${item} is sold out`);
   }
 
   /** This query is outside `run`, so TypeORM sends it to the read replica. */

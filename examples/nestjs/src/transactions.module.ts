@@ -1,7 +1,16 @@
 import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
-import { Transactions } from "quorate/transactions";
+import { getDataSourceToken } from "@nestjs/typeorm";
+import { fromTypeOrm, Transactions } from "quorate/transactions";
+import type { DataSource } from "typeorm";
+import { addTransactionalDataSource, runInTransaction } from "typeorm-transactional";
 
-const { ORDERS_URL = "", ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
+/** Lets typeorm-transactional open the run's transaction, so that repositories and `@Transactional()` methods join it. */
+function ambient(name: string, dataSource: DataSource) {
+  addTransactionalDataSource({ name, dataSource });
+  return fromTypeOrm(dataSource).openWith((work) =>
+    runInTransaction(() => work(dataSource.manager), { connectionName: name }),
+  );
+}
 
 /** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
 @Global()
@@ -9,9 +18,14 @@ const { ORDERS_URL = "", ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.
   providers: [
     {
       provide: Transactions,
-      useFactory: () =>
+      inject: [getDataSourceToken("orders"), getDataSourceToken("stock")],
+      useFactory: (orders: DataSource, stock: DataSource) =>
         new Transactions({
-          participants: { orders: { url: ORDERS_URL, replicas: [ORDERS_REPLICA_URL] }, stock: STOCK_URL },
+          participants: {
+            orders: { url: process.env.ORDERS_URL, orm: ambient("orders", orders) },
+            stock: { url: process.env.STOCK_URL, orm: ambient("stock", stock) },
+          },
+          strict: process.env.NODE_ENV === "test",
         }),
     },
   ],

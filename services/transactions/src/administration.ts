@@ -34,7 +34,7 @@ const CLOCK = ownClock(systemTimers);
  * @throws ParticipantError. MariaDB and MySQL may have run some of the statements then.
  */
 export async function applySchema(address: ParticipantAddress, options: SchemaOptions): Promise<void> {
-  const statements = schemaStatements(address.url, options);
+  const statements = schemaStatements(address.url ?? "", options);
   const database = await openParticipant(candidatesOf({ schema: address })[0]!, 1);
   try {
     if ("execute" in database) await database.execute(statements);

@@ -1,47 +1,34 @@
-/** Kills a process before and after each request of a transfer. Another instance's recovery must keep the sum. */
+/**
+ * Kills a process before and after each request of a transfer, with the ORM in the variable `ORM`. A transfer is an entry in
+ * each database, so the bank keeps its sum if another instance's recovery leaves both entries or neither.
+ */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import { open, rows, setUp } from "./databases.js";
+import { assertItems, ids, IS_MYSQL, NAMES, open, rows } from "./databases.js";
+import { DRIVERS } from "./orms.js";
 
-const NAMES = ["orders", "stock"];
-const IS_MYSQL = !(await rows("stock", "SELECT version() AS name"))[0].name.includes("MariaDB");
 const transfer = (...args) =>
   promisify(execFile)(process.execPath, ["--import=./resolve.js", "test/transfer.js", ...args]);
-open();
+const isPlain = process.env.ORM === DRIVERS;
 
-// A database with deferrable constraints needs one more request for each transaction of the application.
-const deferrable = (await rows("orders", "SELECT FROM pg_constraint WHERE condeferrable LIMIT 1")).length;
-
-for (const decider of NAMES) {
-  test(`with ${decider} deciding, each transfer ends in both databases or in neither`, async (t) => {
-    const accounts = Array.from({ length: 30 }, (_, id) => `(${id}, 0)`);
-    for (const name of NAMES) {
-      await setUp(
-        name,
-        "CREATE TABLE balances (id int PRIMARY KEY, amount int)",
-        `INSERT INTO balances VALUES ${accounts}`,
-      );
-      t.after(() => rows(name, "DROP TABLE balances"));
-    }
+// The requests of the commit are the same for all ORMs, so only the plain drivers try both deciding databases.
+for (const decider of isPlain ? NAMES : ["orders"]) {
+  test(`with ${decider} deciding, each transfer ends in both databases or in neither`, async () => {
+    open({});
     const requests = Number((await transfer(0, decider)).stdout);
-    t.diagnostic(`${requests} requests`);
-    // Bare two-phase commit needs 7 round trips in sequence. A slow prepare may add the claim.
-    assert.ok(requests <= (IS_MYSQL ? 9 : 7) + deferrable + 1, `${requests} requests`);
+    if (isPlain) assert.equal(requests, IS_MYSQL ? 11 : decider === "orders" ? 7 : 8);
     for (let request = 1; request <= requests; request++) {
       const kills = ["before", "after"].map((moment, index) => transfer(2 * request + index, decider, moment, request));
-      await Promise.allSettled(kills);
+      await Promise.all(kills.map((kill) => assert.rejects(kill, { signal: "SIGKILL" })));
     }
-    // A prepared branch keeps its row locked, so these reads wait for recovery.
-    const amounts = (name) => rows(name, "SELECT amount FROM balances ORDER BY id FOR UPDATE");
-    const [paid, received] = (await Promise.all(NAMES.map(amounts))).map((all) =>
-      all.map(({ amount }) => Math.abs(amount)),
-    );
-    assert.deepEqual(paid, received);
-    // The outcome turns at the deciding request.
-    assert.deepEqual([paid[2], paid[2 * requests + 1]], [0, 1]);
+    while ((await rows("stock", "XA RECOVER")).length + (await rows("orders", "TABLE pg_prepared_xacts")).length > 0);
+    const paid = await ids("orders");
+    await assertItems(paid);
+    // The outcome turns at the deciding request, which comes before the last one.
+    assert.deepEqual([paid.includes(2), paid.includes(2 * requests)], [false, true]);
   });
 }

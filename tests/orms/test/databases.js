@@ -1,42 +1,37 @@
 /** The participants `orders` in PostgreSQL and `stock` in MariaDB or MySQL, each with an empty table `items`. */
 
-import { after, beforeEach } from "node:test";
+import assert from "node:assert/strict";
+import { inspect } from "node:util";
+import { after, afterEach, beforeEach } from "node:test";
 
 import mysql from "mysql2/promise";
 import pg from "pg";
 import { Transactions } from "quorate/transactions";
 
 export const { ORDERS_URL, STOCK_URL, STOCK_ADMIN_URL } = process.env;
-/** The databases to test. The suite with MySQL leaves out PostgreSQL, which the suite with MariaDB has covered. */
-export const NAMES = process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
+export const NAMES = ["orders", "stock"];
+export const FAILURE = new Error("the application has failed");
+/** A statement that outlasts the test's deadline unless it is cancelled. */
+export const SLEEP = { orders: "SELECT pg_sleep(1000)", stock: "SELECT sleep(1000)" };
+export const fail = () => Promise.reject(FAILURE);
+export const range = (length) => Array.from({ length }, (_, index) => index);
 const admins = { orders: new pg.Pool({ connectionString: ORDERS_URL }), stock: mysql.createPool(STOCK_ADMIN_URL) };
 const clients = [];
 
-for (const name of ["orders", "stock"]) {
+for (const name of NAMES) {
   const time = name === "orders" ? "timestamptz" : "datetime";
   await rows(name, `CREATE TABLE IF NOT EXISTS items (id int PRIMARY KEY, at ${time})`);
 }
 beforeEach(clear);
-after(async () => {
-  await Promise.all(clients.map((each) => each.close()));
-  await Promise.all([admins.orders.end(), admins.stock.end()]);
-});
+afterEach(() => Promise.all(clients.splice(0).map((each) => each.close())));
+after(() => Promise.all([admins.orders.end(), admins.stock.end()]));
 
-/**
- * @param parameters - For the address of `stock`.
- * @param replicas - The addresses of each participant's read replicas.
- */
-export function open(parameters = {}, replicas = {}) {
-  const stock = new URL(STOCK_URL);
-  for (const [name, value] of Object.entries(parameters)) stock.searchParams.set(name, value);
-  clients.push(
-    new Transactions({
-      participants: {
-        orders: { url: ORDERS_URL, replicas: replicas.orders },
-        stock: { url: stock.href, replicas: replicas.stock },
-      },
-    }),
-  );
+export const IS_MYSQL = !(await rows("stock", "SELECT version() AS name"))[0].name.includes("MariaDB");
+
+/** Opens a client for the running test. */
+export function open(orms, options = {}, { orders = ORDERS_URL, stock = STOCK_URL } = {}) {
+  const participants = { orders: { url: orders, orm: orms.orders }, stock: { url: stock, orm: orms.stock } };
+  clients.push(new Transactions({ participants, ...options }));
   return clients.at(-1);
 }
 
@@ -62,5 +57,19 @@ export async function ids(name) {
 }
 
 export async function clear() {
-  await Promise.all(["orders", "stock"].map((name) => rows(name, "DELETE FROM items")));
+  await Promise.all(NAMES.map((name) => rows(name, "DELETE FROM items")));
+}
+
+export async function assertItems(inOrders, inStock = inOrders) {
+  assert.deepEqual(await Promise.all(NAMES.map(ids)), [inOrders, inStock]);
+}
+
+/** Matches an error by its text or that of its causes, since the ORMs wrap their drivers' errors. */
+export function saying(pattern) {
+  return (error) => pattern.test(inspect(error).replaceAll(/^\s+at .*/gm, ""));
+}
+
+export async function untilRunning(name, sql) {
+  const list = name === "orders" ? "SELECT query FROM pg_stat_activity WHERE state = 'active'" : "SHOW PROCESSLIST";
+  while (!JSON.stringify(await rows(name, list)).includes(sql));
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 
 const { exampleOf } = await import(new URL("tests/dist/package/documented-code.js", process.env.QUORATE_CLONE));
@@ -6,10 +7,10 @@ const { exampleOf } = await import(new URL("tests/dist/package/documented-code.j
  * Runs the first block of code below a heading of the guide, and resolves to its constants.
  * @param scope - The names that it expects.
  */
-export async function runGuide(heading, scope) {
+export async function runGuide(heading, scope = {}) {
   const code = exampleOf(heading, "docs/guides/transactions-orms.md");
   const constants = [...code.matchAll(/^const (\w+)/gm)].map(([, name]) => name);
-  const file = new URL(`guide-${heading}.ts`, import.meta.url);
+  const file = new URL(`guide-${randomUUID()}.js`, import.meta.url);
   const start = `const { ORDERS_URL, STOCK_URL } = process.env; const { ${Object.keys(scope).join()} } = globalThis.scope;`;
   writeFileSync(file, `${start}\n${code}\nexport { ${constants.join()} };`);
   globalThis.scope = scope;

@@ -1,180 +1,199 @@
 /**
- * The same operations in each ORM. `scope` has the names that the ORM's lines in the guide expect. `handle` is the ORM or
- * its transaction; `nested` is given only if it differs from `transaction`. `at` runs a transaction at an isolation level,
- * which is written in lower case. `lock` locks an item until its transaction ends.
+ * The same operations in each ORM. Each entry loads its ORM, and resolves to the `scope` that its lines in the guide expect,
+ * and to `use`, which returns the operations for one database. A `handle` is a transaction, or the ORM itself (`root`).
+ * `options` translates `{ isolationLevel, accessMode }`, and leaves out what the ORM lacks.
  */
 
-import { EntitySchema as MikroSchema, LockMode } from "@mikro-orm/core";
-import { int4Column, timestamptzJsDateColumn } from "@prisma/orm-postgres/adapter/column-types";
-import { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres/contract-builder";
-import * as mysqlCore from "drizzle-orm/mysql-core";
-import * as pgCore from "drizzle-orm/pg-core";
-import { sql } from "drizzle-orm";
-import { DataTypes } from "sequelize";
-import { EntitySchema } from "typeorm";
+import QueryStream from "pg-query-stream";
+import { Transactions } from "quorate/transactions";
 
-const drizzleTables = {
-  orders: pgCore.pgTable("items", { id: pgCore.integer(), at: pgCore.timestamp({ withTimezone: true }) }),
-  stock: mysqlCore.mysqlTable("items", { id: mysqlCore.int(), at: mysqlCore.datetime() }),
-};
-const typeOrmItem = new EntitySchema({
-  name: "items",
-  columns: { id: { type: Number, primary: true }, at: { type: Date, nullable: true } },
-});
-const mikroItem = new MikroSchema({
-  name: "Item",
-  tableName: "items",
-  properties: {
-    id: { type: "integer", primary: true, autoincrement: false },
-    at: { type: "datetime", nullable: true },
-  },
-});
-const contract = defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] }, ({ field, model }) => {
-  const fields = { id: field.column(int4Column).id(), at: field.column(timestamptzJsDateColumn).optional() };
-  return { models: { Item: model("Item", { fields }).sql({ table: "items" }) } };
-});
+import { runGuide } from "./guide.js";
+
+export const DRIVERS = "pg and mysql2";
+const rowsOf = (result) => result.rows ?? result[0];
+const pascalCase = (level) => level?.replace(/(?:^| )(\w)/g, (_, letter) => letter.toUpperCase());
+const withReadOnly = ({ isolationLevel, accessMode }) => ({ isolationLevel, readOnly: accessMode === "read only" });
 let savepoints = 0;
 
 export const ORMS = {
-  "Prisma 8": {
-    scope: { contract },
-    use: (db) => ({
-      root: () => db,
-      insert: (handle, item) => handle.orm.public.Item.create(item),
-      all: (handle) => handle.orm.public.Item.all(),
-      transaction: (handle, work) => handle.transaction(work),
-      at: (level, work) => db.transaction(work, { isolationLevel: pascalCase(level) }),
-      lock: (handle, id) => handle.orm.public.Item.where({ id }).updateAndCount({ at: new Date() }),
-      close: () => db.close(),
+  [DRIVERS]: async () => ({
+    use: (pool, name) => ({
+      raw: async (handle, sql) => rowsOf(await handle.query(sql)),
+      async transaction(work, { isolationLevel, accessMode } = {}) {
+        const client = await (name === "orders" ? pool.connect() : pool.getConnection());
+        const level = isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`] : [];
+        const begin = [`START TRANSACTION ${accessMode ?? ""}`, ...level];
+        for (const sql of name === "orders" ? begin : begin.toReversed()) await client.query(sql);
+        await settle(work(client), (sql) => client.query(sql), "COMMIT", "ROLLBACK").finally(() => client.release());
+      },
+      stream: (handle, sql) =>
+        name === "orders" ? handle.query(new QueryStream(sql)) : handle.connection.query(sql).stream(),
     }),
-  },
-  "Prisma 7": {
+  }),
+  Drizzle: async () => ({
     use: (db) => ({
-      root: () => db,
-      insert: (handle, item) => handle.item.create({ data: item }),
-      all: (handle) => handle.item.findMany(),
-      transaction: (handle, work) => handle.$transaction(work),
-      at: (level, work) => db.$transaction(work, { isolationLevel: pascalCase(level) }),
-      lock: (handle, id) => handle.$queryRawUnsafe(locking(id)),
-      close: () => db.$disconnect(),
+      raw: async (handle, sql) => rowsOf(await handle.execute(sql)),
+      transaction: (work, options) => db.transaction(work, options),
+      nested: (handle, work) => handle.transaction(work),
     }),
+  }),
+  "Prisma 7": async () => ({
+    scope: {
+      OrdersClient: (await import("@prisma/client")).PrismaClient,
+      StockClient: (await import("prisma-mysql")).PrismaClient,
+    },
+    use: (db) => ({
+      raw: async (handle, sql) => handle.$queryRawUnsafe(sql),
+      insert: async (handle, id) => handle.item.create({ data: { id } }),
+      options: ({ isolationLevel }) => ({ isolationLevel: pascalCase(isolationLevel) }),
+      transaction: (work, options) => db.$transaction(work, { ...options, maxWait: 60_000, timeout: 60_000 }),
+      nested: (handle, work) => handle.$transaction(work),
+    }),
+  }),
+  async "Prisma 8"() {
+    const { int4Column } = await import("@prisma/orm-postgres/adapter/column-types");
+    const { defineContract, postgres15, postgresDriver } = await import("@prisma/orm-postgres/contract-builder");
+    const contract = defineContract(
+      { requiredCapabilities: [...postgres15, ...postgresDriver] },
+      ({ field, model }) => ({
+        models: { Item: model("Item", { fields: { id: field.column(int4Column).id() } }).sql({ table: "items" }) },
+      }),
+    );
+    const use = (db) => ({
+      insert: async (handle, id) => handle.orm.public.Item.create({ id }),
+      all: async (handle) => handle.orm.public.Item.all(),
+      options: ({ isolationLevel }) => isolationLevel && { isolationLevel: pascalCase(isolationLevel) },
+      transaction: (work, options) => db.transaction(work, options),
+      nested: (handle, work) => handle.transaction(work),
+    });
+    return { scope: { contract }, use };
   },
-  Drizzle: {
+  async Kysely() {
+    const { sql } = await import("kysely");
+    const use = (db, name) => ({
+      raw: async (handle, text) => (await sql.raw(text).execute(handle)).rows,
+      insert: (handle, id) => handle.insertInto("items").values({ id }).execute(),
+      transaction(work, { isolationLevel, accessMode } = {}) {
+        const builder = isolationLevel ? db.transaction().setIsolationLevel(isolationLevel) : db.transaction();
+        return (accessMode ? builder.setAccessMode(accessMode) : builder).execute(work);
+      },
+      stream:
+        name === "stock" &&
+        ((handle, text) =>
+          handle
+            .selectFrom(sql.raw(`(${text})`).as("t"))
+            .selectAll()
+            .stream()),
+    });
+    return { use };
+  },
+  Knex: async () => ({
     use: (db, name) => ({
-      root: () => db,
-      insert: (handle, item) => handle.insert(drizzleTables[name]).values(item),
-      all: (handle) => handle.select().from(drizzleTables[name]),
-      transaction: (handle, work) => handle.transaction(work),
-      at: (isolationLevel, work) => db.transaction(work, { isolationLevel }),
-      lock: (handle, id) =>
-        handle
-          .select()
-          .from(drizzleTables[name])
-          .where(sql`id = ${id}`)
-          .for("update"),
-      close: () => (name === "orders" ? db.$client : db.$client.promise()).end(),
-    }),
-  },
-  Kysely: {
-    use: (db) => ({
-      root: () => db,
-      insert: (handle, item) => handle.insertInto("items").values(item).execute(),
-      all: (handle) => handle.selectFrom("items").selectAll().execute(),
-      transaction: async (handle, work) => {
-        const trx = await handle.startTransaction().execute();
-        return settle(
-          work(trx),
-          () => trx.commit().execute(),
-          () => trx.rollback().execute(),
-        );
-      },
-      nested: async (trx, work) => {
-        const name = `s${savepoints++}`;
-        const inner = await trx.savepoint(name).execute();
-        return settle(
-          work(inner),
-          () => inner.releaseSavepoint(name).execute(),
-          () => inner.rollbackToSavepoint(name).execute(),
-        );
-      },
-      at: (level, work) => db.transaction().setIsolationLevel(level).execute(work),
-      lock: (handle, id) => handle.selectFrom("items").select("id").where("id", "=", id).forUpdate().execute(),
+      raw: async (handle, sql) => rowsOf(await handle.raw(sql)),
+      insert: async (handle, id) => handle("items").insert({ id }),
+      // For both options together, Knex sends MySQL a statement with a syntax error.
+      options: (modes) => (name === "stock" && modes.accessMode ? { readOnly: true } : withReadOnly(modes)),
+      transaction: (work, options) => db.transaction(work, options),
+      nested: (handle, work) => handle.transaction(work),
+      stream: (handle, sql) => handle.raw(sql).stream(),
       close: () => db.destroy(),
     }),
-  },
-  Knex: {
-    use: (db, name) => ({
-      root: () => db,
-      insert: (handle, item) => handle("items").insert(item),
-      all: (handle) => handle("items"),
-      transaction: (handle, work) => handle.transaction(work),
-      at: (isolationLevel, work) => db.transaction(work, { isolationLevel }),
-      lock: (handle, id) => handle("items").where({ id }).forUpdate(),
-      close: () => {
-        const pool = db.client.config.connectionPool;
-        return (name === "orders" ? pool : pool.promise()).end();
-      },
-    }),
-  },
-  TypeORM: {
-    scope: { entities: [typeOrmItem] },
-    use: (db) => ({
+  }),
+  async TypeORM() {
+    const { EntitySchema } = await import("typeorm");
+    const Item = new EntitySchema({ name: "items", columns: { id: { type: Number, primary: true } } });
+    const use = (db) => ({
+      Item,
       root: () => db.manager,
-      insert: (handle, item) => handle.save(typeOrmItem, { ...item }),
-      // Unlike `save`, this does not read before it writes.
-      blindInsert: (handle, item) => handle.insert(typeOrmItem, item),
-      all: (handle) => handle.find(typeOrmItem),
-      transaction: (handle, work) => handle.transaction(work),
-      at: (level, work) => db.transaction(level.toUpperCase(), work),
-      lock: (handle, id) => handle.find(typeOrmItem, { where: { id }, lock: { mode: "pessimistic_write" } }),
+      raw: (handle, sql) => handle.query(sql),
+      insert: (handle, id) => handle.insert(Item, { id }),
+      options: ({ isolationLevel }) => isolationLevel?.toUpperCase(),
+      transaction: (work, level) => (level ? db.transaction(level, work) : db.transaction(work)),
+      nested: (handle, work) => handle.transaction(work),
+      stream: (handle, sql) => handle.queryRunner.stream(sql),
+      subscribe: (event, hook) => db.subscribers.push({ [event]: ({ manager }) => hook(manager) }),
       close: () => db.destroy(),
-    }),
+    });
+    return { scope: { entities: [Item] }, use };
   },
-  Sequelize: {
-    parameters: { flags: "-FOUND_ROWS" },
-    use: (db) => {
+  Sequelize: async () => ({
+    use(db) {
       db.options.logging = false;
-      const columns = { id: { type: DataTypes.INTEGER, primaryKey: true }, at: DataTypes.DATE };
-      const Item = db.define("item", columns, { timestamps: false });
+      const Item = db.define("item", { id: { type: "INTEGER", primaryKey: true } }, { timestamps: false });
       return {
-        root: () => undefined,
-        insert: (transaction, item) => Item.create(item, { transaction }),
-        all: (transaction) => Item.findAll({ transaction, raw: true }),
-        transaction: (transaction, work) => db.transaction({ transaction }, work),
-        at: (level, work) => db.transaction({ isolationLevel: level.toUpperCase() }, work),
-        lock: (transaction, id) => Item.findByPk(id, { transaction, lock: true }),
+        root: () => null,
+        raw: async (transaction, sql) => (await db.query(sql, { transaction }))[0],
+        insert: (transaction, id) => Item.create({ id }, { transaction }),
+        options: ({ isolationLevel }) => ({ isolationLevel: isolationLevel?.toUpperCase() }),
+        transaction: (work, options = {}) => db.transaction(options, work),
+        nested: (transaction, work) => db.transaction({ transaction }, work),
+        afterCommit: (transaction, hook) => transaction.afterCommit(hook),
         close: () => db.close(),
       };
     },
-  },
-  MikroORM: {
-    scope: { entities: [mikroItem] },
-    use: (db) => ({
+  }),
+  async MikroORM() {
+    const { EntitySchema } = await import("@mikro-orm/core");
+    const properties = { id: { type: "integer", primary: true, autoincrement: false } };
+    const Item = new EntitySchema({ name: "Item", tableName: "items", properties });
+    const use = (db) => ({
+      Item,
       root: () => db.em.fork(),
-      insert: (em, item) => em.persist(em.create(mikroItem, item)).flush(),
-      all: async (em) => (await em.findAll(mikroItem)).map(({ id, at }) => ({ id, at })),
-      transaction: (em, work) => em.transactional(work, { clear: true }),
-      at: (isolationLevel, work) => db.em.fork().transactional(work, { isolationLevel }),
-      lock: (em, id) => em.findOne(mikroItem, id, { lockMode: LockMode.PESSIMISTIC_WRITE }),
+      raw: (em, sql) => em.execute(sql),
+      insert: (em, id) => em.insert(Item, { id }),
+      options: withReadOnly,
+      transaction: (work, options) => db.em.fork().transactional(work, { ...options }),
+      nested: (em, work) => em.transactional(work),
+      subscribe: (event, hook) => db.em.getEventManager().registerSubscriber({ [event]: ({ em }) => hook(em) }),
       close: () => db.close(),
-    }),
+    });
+    return { scope: { entities: [Item] }, use };
   },
 };
 
-function locking(id) {
-  return `SELECT id FROM items WHERE id = ${id} FOR UPDATE`;
-}
-
-function pascalCase(level) {
-  return level.replace(/(?:^| )(\w)/g, (_, letter) => letter.toUpperCase());
-}
-
-async function settle(work, commit, rollback) {
-  try {
-    await work;
-  } catch (error) {
-    await rollback();
-    throw error;
+/** Sets an ORM up by its lines in the guide. Where it lacks support for a database, the plain driver takes its place. */
+export async function application(title, options = {}) {
+  const { ordersPool, stockPool, ...plain } = await runGuide(DRIVERS);
+  const { scope, use } = await ORMS[title]();
+  const made = title === DRIVERS ? {} : await runGuide(title, { ordersPool, stockPool, ...scope });
+  const [app, participants] = [{}, {}];
+  for (const [name, pool] of Object.entries({ orders: ordersPool, stock: stockPool })) {
+    const db = made[`${name}Db`] ?? pool;
+    const orm = made[name] ?? plain[name];
+    app[name] = { ...withDefaults(db, (db === pool ? (await ORMS[DRIVERS]()).use : use)(db, name)), db, orm };
+    participants[name] = { url: process.env[`${name.toUpperCase()}_URL`], orm };
   }
-  await commit();
+  const transactions = new Transactions({ participants, ...options });
+  return {
+    ...app,
+    transactions,
+    run: (work, own) => transactions.run(work, { timeoutMs: 60_000, ...own }),
+    /** Inserts an item in both databases. */
+    both: (tx, id) => app.orders.insert(tx.orders, id).then(() => app.stock.insert(tx.stock, id)),
+    /** Most pools wait for their connections here, so a test that has leaked one does not end. */
+    async close() {
+      await Promise.all([transactions.close(), app.orders.close?.(), app.stock.close?.()]);
+      await Promise.all([ordersPool.end(), stockPool.end(), made.mariadbPool?.end()]);
+    },
+  };
+}
+
+function withDefaults(db, own) {
+  return {
+    root: () => db,
+    options: (options) => options,
+    insert: (handle, id) => own.raw(handle, `INSERT INTO items (id) VALUES (${id})`),
+    all: (handle) => own.raw(handle, "SELECT id FROM items"),
+    async nested(handle, work) {
+      const savepoint = `SAVEPOINT s${savepoints++}`;
+      await own.raw(handle, savepoint);
+      await settle(work(handle), (sql) => own.raw(handle, sql), `RELEASE ${savepoint}`, `ROLLBACK TO ${savepoint}`);
+    },
+    ...own,
+  };
+}
+
+async function settle(work, send, commit, rollback) {
+  await work.catch((error) => send(rollback).then(() => Promise.reject(error)));
+  await send(commit);
 }

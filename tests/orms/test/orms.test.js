@@ -1,207 +1,409 @@
-/** Each ORM, set up by its lines in the guide, within `run`. */
+/** The same checks with each ORM, set up by its lines in the guide. Each check gets new pools. */
 
 import assert from "node:assert/strict";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 
-import { connect, ids, NAMES, open, rows } from "./databases.js";
-import { runGuide } from "./guide.js";
-import { ORMS } from "./orms.js";
+import {
+  assertItems,
+  connect,
+  fail,
+  FAILURE,
+  NAMES,
+  open,
+  range,
+  rows,
+  saying,
+  setUp,
+  SLEEP,
+  untilRunning,
+} from "./databases.js";
+import { application, ORMS } from "./orms.js";
 
-const FAILURE = new Error("the application has failed");
-const OPTIONS = { timeoutMs: 60_000 };
-const setUps = {};
+const ENDED = saying(/has ended|already|has been called|closed|ended/i);
+await setUp("orders", "CREATE TABLE IF NOT EXISTS later (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)");
+for (const name of NAMES) await setUp(name, "CREATE TABLE IF NOT EXISTS hot (id int PRIMARY KEY, n int)");
 
-for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
-  const transactions = open(parameters);
-  setUps[title] = { transactions, ...(await runGuide(title, { transactions, ...scope })) };
-}
-
-for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
-  for (const name of NAMES.filter((each) => each in handles)) {
-    describe(`${title} on ${name}`, () => {
-      const orm = ORMS[title].use(handles[name], name);
-      const run = (work) => transactions.run(work, OPTIONS);
-      const insert = (id, handle = orm.root()) => orm.insert(handle, { id });
-      const transaction = (work) => orm.transaction(orm.root(), work);
-      after(() => orm.close());
-      for (const tests of [atomicity, nesting, conflicts]) tests({ orm, name, run, insert, transaction });
-    });
-  }
-}
-
-test("Prisma's batches of two runs stay in their runs", async () => {
-  const { transactions, orders } = setUps["Prisma 7"];
-  const both = Promise.withResolvers();
-  let count = 0;
-  const run = (id) =>
-    transactions.run(async () => {
-      if (++count === 2) both.resolve();
-      await both.promise;
-      await orders.$transaction([orders.item.create({ data: { id } })]);
-      if (id === 2) throw FAILURE;
-    }, OPTIONS);
-  await Promise.all([run(1), assert.rejects(run(2), FAILURE)]);
-  assert.deepEqual(await ids("orders"), [1]);
-});
-
-function atomicity({ orm, name, run, insert, transaction }) {
-  const other = name === "orders" ? "stock" : "orders";
-  const write = async (tx) => {
-    await insert(1);
-    await transaction((trx) => insert(2, trx));
-    await (other === "stock" ? tx.mariadb(other) : tx.postgres(other)).query("INSERT INTO items (id) VALUES (3)");
-    assert.deepEqual(await ids(name), []);
-  };
-
-  test("commits with another database", async () => {
-    await run(write);
-    assert.deepEqual([await ids(name), await ids(other)], [[1, 2], [3]]);
-  });
-
-  test("aborts with another database", async () => {
+const FOR_ALL = {
+  async "commits and aborts in both databases, whichever decides"({ run, both, orders, stock }) {
+    for (const [id, decidedBy] of NAMES.entries()) {
+      assert.equal(await run((tx) => both(tx, id).then(() => 7), { decidedBy }), 7);
+      await assert.rejects(
+        run((tx) => both(tx, 5).then(fail), { decidedBy }),
+        (error) => error === FAILURE,
+      );
+    }
+    await both({ orders: orders.root(), stock: stock.root() }, 2);
+    await assertItems([0, 1, 2]);
+  },
+  async "an error that has failed PostgreSQL's transaction aborts the run, even if it is caught"({ run, both }) {
+    for (const decidedBy of NAMES) {
+      await assert.rejects(run((tx) => both(tx, 1).then(() => both(tx, 1).catch(() => {})), { decidedBy }));
+    }
+    await assertItems([]);
+  },
+  async "each level sees what it should, and a plain read blocks nobody"(app) {
+    let id = 0;
+    for (const [isolationLevel, expected] of [
+      ["read committed", [1, 1]],
+      ["repeatable read", [0, 0]],
+      [undefined, [1, 0]],
+    ]) {
+      const news = async (name, handle) => {
+        const before = await app[name].all(handle);
+        await rows(name, `INSERT INTO items (id) VALUES (${++id})`);
+        return (await app[name].all(handle)).length - before.length;
+      };
+      const options = Object.fromEntries(NAMES.map((name) => [name, app[name].options({ isolationLevel })]));
+      assert.deepEqual(
+        await app.run((tx) => Promise.all(NAMES.map((name) => news(name, tx[name]))), { with: options }),
+        expected,
+      );
+    }
+  },
+  async "a serializable run with a key commits once"({ run, both }) {
+    const options = { isolation: "serializable", key: crypto.randomUUID() };
+    await Promise.all(range(3).map(() => run((tx) => both(tx, 1), options)));
+    await assertItems([1]);
+  },
+  async "a query through the outer ORM is independent, and an error with `strict`"(app) {
+    const strict = open({ orders: app.orders.orm, stock: app.stock.orm }, { strict: true });
+    for (const name of NAMES) {
+      const { all, insert, root } = app[name];
+      const work = async (tx) => {
+        await app.both(tx, 1);
+        assert.equal((await all(root())).length, 0);
+        await insert(root(), 2).then(fail);
+      };
+      await assert.rejects(app.run(work), FAILURE);
+      await assert.rejects(
+        strict.run(() => insert(root(), 3).catch(() => {})),
+        new RegExp(`bypassed the handle of ${name}`),
+      );
+      await strict.run(() => strict.outside(() => insert(root(), 4)));
+    }
+    await strict.run((tx) => app.both(tx, 5));
+    await assertItems([2, 4, 5]);
+  },
+  async "a handle refuses writes after its run, also while its connection serves the next"(app) {
+    const kept = [await app.run(async (tx) => tx)];
+    const abort = new AbortController();
     await assert.rejects(
-      run((tx) => write(tx).then(fail)),
+      app.run((tx) => (kept.push(tx), fail())),
       FAILURE,
     );
-    assert.deepEqual([await ids(name), await ids(other)], [[], []]);
-  });
-
-  test("a query that starts only when it is awaited belongs to the run that returns it", async () => {
-    await run((tx) => {
-      // Until the end of the run this row is visible only in its branch.
-      const branch = name === "stock" ? tx.mariadb(name) : tx.postgres(name);
-      void branch.query("INSERT INTO items (id) VALUES (1)");
-      return orm.all(orm.root());
-    }).then((value) => assert.equal(value.length, 1));
-  });
-
-  test("a query after the end of its run is refused", async () => {
-    const end = Promise.withResolvers();
-    let late;
-    await run(async () => {
-      await insert(1);
-      late = end.promise.then(() => insert(2));
-    });
-    end.resolve();
-    await assert.rejects(late, (error) => /has ended/.test(`${error.message} ${error.cause?.message}`));
-    assert.deepEqual(await ids(name), [1]);
-  });
-
-  test("outside a run it commits and rolls back alone, and values are the same as within", async () => {
-    const at = new Date("2024-03-31T01:30:00Z");
-    await transaction((trx) => orm.insert(trx, { id: 1, at }));
     await assert.rejects(
-      transaction((trx) => Promise.resolve(insert(2, trx)).then(fail)),
-      FAILURE,
+      app.run((tx) => new Promise(() => abort.abort(kept.push(tx))), { signal: abort.signal }),
+      { code: "cancelled" },
     );
-    await run(() => orm.insert(orm.root(), { id: 3, at }));
-    const items = await orm.all(orm.root());
-    assert.deepEqual(
-      items.map((item) => [item.id, item.at]).toSorted(([a], [b]) => a - b),
-      [
-        [1, at],
-        [3, at],
-      ],
+    const writeLate = async () => {
+      for (const tx of kept) for (const name of NAMES) await assert.rejects(app[name].insert(tx[name], 1), ENDED);
+    };
+    await writeLate();
+    await app.run(writeLate);
+    await assertItems([]);
+  },
+  async "tasks that go on writing after another has thrown leave no row"(app) {
+    for (const round of range(6)) {
+      let tasks;
+      const write = async (name, handle) => {
+        for (const id of range(12)) await app[name].insert(handle, id);
+      };
+      const work = (tx) =>
+        Promise.all((tasks = [setTimeout(round).then(fail), ...NAMES.map((name) => write(name, tx[name]))]));
+      await assert.rejects(app.run(work), FAILURE);
+      await Promise.allSettled(tasks);
+    }
+    await assertItems([]);
+  },
+  async "more callers than connections each look for their order and insert it, in one attempt"({ run, both, stock }) {
+    let calls = 0;
+    const place = async (tx, id) => {
+      calls++;
+      await stock.raw(tx.stock, `SELECT id FROM items WHERE id = ${id}`);
+      await setTimeout(10);
+      await both(tx, id);
+    };
+    await Promise.all(
+      range(40).map((id) => run((tx) => place(tx, id), { using: id % 2 ? NAMES : NAMES.toReversed() })),
     );
-    assert.deepEqual(await run(() => orm.all(orm.root())), items);
-  });
-}
+    await assertItems(range(40));
+    assert.equal(calls, 40);
+  },
+  async "runs that time out while they wait for the pool leave its connections usable"({ run, both, stock }) {
+    const [first, release] = [Promise.withResolvers(), Promise.withResolvers()];
+    const holders = range(10).map(() => run(() => (first.resolve(), release.promise), { using: ["stock"] }));
+    await first.promise;
+    const options = { timeoutMs: 200, with: { stock: stock.options({ accessMode: "read only" }) } };
+    await Promise.all(range(12).map(() => assert.rejects(run(assert.fail, options), /time limit/)));
+    release.resolve();
+    await Promise.all([...holders, ...range(12).map((id) => run((tx) => both(tx, id)))]);
+    await assertItems(range(12));
+  },
+};
 
-function nesting({ orm, name, run, insert, transaction }) {
-  const failing = (id) => async (trx) => {
-    await insert(id, trx);
-    fail();
-  };
-
-  test("its transactions and their nested ones roll back only their own rows", async () => {
-    const nested = orm.nested ?? orm.transaction;
-    await run(async () => {
-      await insert(1);
-      await assert.rejects(transaction(failing(2)), FAILURE);
-      await transaction(async (trx) => {
-        await insert(3, trx);
-        await assert.rejects(nested(trx, failing(4)), FAILURE);
-        await nested(trx, (inner) => insert(5, inner));
-      });
-    });
-    assert.deepEqual(await ids(name), [1, 3, 5]);
-  });
-
-  test("a rollback spares transactions and queries that overlap with it", async () => {
-    await run(async () => {
-      const others = [insert(2), transaction((trx) => insert(3, trx))];
-      await Promise.all([assert.rejects(transaction(failing(1)), FAILURE), ...others, insert(4)]);
-    });
-    assert.deepEqual(await ids(name), [2, 3, 4]);
-  });
-
-  test("the run goes on after the failure of a query that it has caught", async () => {
-    await run(async () => {
-      await insert(1);
-      await assert.rejects(async () => await insert(2 ** 40));
-      await insert(2);
-    });
-    assert.deepEqual(await ids(name), [1, 2]);
-  });
-}
-
-function conflicts({ orm, name, run, insert, transaction }) {
-  test("the victim of a deadlock runs again, whatever the application throws", () => deadlock(fail));
-  if (name === "stock") {
-    // The server has rolled back the whole branch, not only the savepoint.
-    test("it also does if the application ignores the error", () => deadlock(() => {}));
-  }
-
-  async function deadlock(onError) {
-    const rival = await connect(name);
-    // MariaDB chooses the smaller transaction, PostgreSQL the one that looks for the deadlock.
-    await rival.query(name === "orders" ? "BEGIN; SET LOCAL deadlock_timeout = '1h'" : "BEGIN");
-    await rival.query(`INSERT INTO items (id) VALUES ${Array.from({ length: 50 }, (_, i) => `(${i + 2})`)}`);
-    let attempts = 0;
+/** These checks need plain SQL, which we do not send through Prisma 8. */
+const WITH_SQL = {
+  async "a deferred constraint aborts both databases, and no commit hook runs"({ run, both, orders, stock }) {
+    let hooks = 0;
+    stock.subscribe?.("afterTransactionCommit", () => hooks++);
+    const work = async (tx) => {
+      await both(tx, 1);
+      stock.afterCommit?.(tx.stock, () => hooks++);
+      await orders.raw(tx.orders, "INSERT INTO later VALUES (1), (1)");
+    };
+    for (const decidedBy of NAMES) await assert.rejects(run(work, { decidedBy }), { code: "23505" });
+    await assertItems([]);
+    assert.equal(hooks, 0);
+  },
+  async "ten callers on a hot row need one attempt each, and other code on the pool is not harmed"(app) {
+    for (const name of NAMES) {
+      await setUp(name, "DELETE FROM hot", "INSERT INTO hot VALUES (1, 0)");
+      const other = NAMES.find((each) => each !== name);
+      const add = (handle) => app[name].raw(handle, "UPDATE hot SET n = n + 1 WHERE id = 1");
+      const place = async (tx, id) => {
+        await app[name].raw(tx[name], "SELECT n FROM hot WHERE id = 1");
+        await app[other].insert(tx[other], id);
+        await add(tx[name]);
+      };
+      // At its default level, MariaDB from 11.6 on fails this program in ordinary transactions too.
+      const options = { with: { stock: app.stock.options({ isolationLevel: "read committed" }) } };
+      await Promise.all(range(10).flatMap((id) => [app.run((tx) => place(tx, id), options), add(app[name].root())]));
+      assert.deepEqual(await rows(name, "SELECT n FROM hot"), [{ n: 20 }]);
+    }
+    assert.equal(app.transactions.stats().retries, 0);
+  },
+  async "a deadlock across the databases is broken, whichever the older run waits in"(app) {
+    for (const [id, order] of [NAMES, NAMES.toReversed()].entries()) {
+      const holds = [Promise.withResolvers(), Promise.withResolvers()];
+      const work = async (tx, index) => {
+        await app[order[index]].insert(tx[order[index]], id);
+        holds[index].resolve();
+        await holds[1].promise;
+        await app[order[1 - index]].insert(tx[order[1 - index]], id);
+      };
+      const start = (index) => app.run((tx) => work(tx, index), { timeoutMs: 3_600_000 });
+      // The younger one gives way, and then finds the older one's rows.
+      await Promise.all([
+        start(0),
+        assert.rejects(
+          holds[0].promise.then(() => start(1)),
+          saying(/duplicate|unique/i),
+        ),
+      ]);
+    }
+    await assertItems([0, 1]);
+  },
+  async "the victim of a deadlock runs again, even if it catches the error in a savepoint"({ run, both, stock }) {
+    const rival = await connect("stock");
+    // The server chooses the smaller transaction as the victim.
+    for (const sql of ["BEGIN", `INSERT INTO items (id) VALUES ${range(50).map((id) => `(${id + 2})`)}`])
+      await rival.query(sql);
     let end;
-    await run(async () => {
+    await run(async (tx) => {
       await end;
-      await insert(1);
-      if (++attempts === 1) {
-        end = rival.query("INSERT INTO items (id) VALUES (1)").then(() => rival.query("ROLLBACK"));
-        while (name === "orders" && (await rows(name, "SELECT FROM pg_locks WHERE NOT granted")).length === 0);
-      }
-      await transaction((trx) => insert(2, trx)).catch(onError);
+      await both(tx, 1);
+      end ??= rival.query("INSERT INTO items (id) VALUES (1)").then(() => rival.query("ROLLBACK"));
+      await stock.nested(tx.stock, (inner) => stock.insert(inner, 2)).catch(() => {});
+      await stock.insert(tx.stock, 3).catch(() => {});
     });
     rival.release();
-    assert.deepEqual([attempts, await ids(name)], [2, [1, 2]]);
-  }
+    await assertItems([1], [1, 2, 3]);
+  },
+  async "a cancellation stops the running statement and frees its locks"(app) {
+    for (const name of NAMES) {
+      const abort = new AbortController();
+      let task;
+      const work = (tx) => (task = app.both(tx, 1).then(() => app[name].raw(tx[name], SLEEP[name])));
+      const rejected = assert.rejects(app.run(work, { signal: abort.signal }), { code: "cancelled" });
+      await untilRunning(name, SLEEP[name]);
+      abort.abort();
+      await rejected;
+      await assert.rejects(task);
+    }
+    await app.run((tx) => app.both(tx, 1));
+    assert.equal(app.transactions.stats().retries, 0);
+  },
+  async "a lost connection causes a retry, also after the last query"(app) {
+    for (const id of range(4)) {
+      const name = NAMES[id % 2];
+      let calls = 0;
+      await app.run(async (tx) => {
+        const [{ pid }] = await app[name].raw(
+          tx[name],
+          `SELECT ${id % 2 ? "connection_id" : "pg_backend_pid"}() AS pid`,
+        );
+        if (id >= 2) await app.both(tx, id);
+        if (calls++ === 0) await rows(name, id % 2 ? `KILL ${pid}` : `SELECT pg_terminate_backend(${pid})`);
+        await setTimeout(30);
+        if (id < 2) await app.both(tx, id);
+      });
+    }
+    await assertItems(range(4));
+  },
+};
 
-  test("more waiting runs than the pool has connections leave room for the holder of the lock", async () => {
-    const start = Promise.withResolvers();
-    const waiters = Array.from({ length: 12 }, () => start.promise.then(() => run(() => insert(1))).catch(() => {}));
-    await run(async () => {
-      await insert(1);
-      start.resolve();
-      await setTimeout(200);
-      await insert(2);
-    });
-    await Promise.all(waiters);
-    assert.deepEqual(await ids(name), [1, 2]);
-  });
+const WITH_STREAMS = {
+  async "a stream reads the run's rows, and one that is left open does not keep the run's locks"(app) {
+    for (const name of NAMES.filter((each) => app[each].stream)) {
+      const { raw, stream } = app[name];
+      const fill = (handle) => raw(handle, `INSERT INTO items (id) VALUES ${range(300).map((id) => `(${id})`)}`);
+      let left;
+      const careless = async ({ [name]: handle }) => {
+        await fill(handle);
+        left = (await stream(handle, "SELECT a.id FROM items a, items b, items c"))[Symbol.asyncIterator]();
+        await left.next().then(fail);
+      };
+      await assert.rejects(app.run(careless), FAILURE);
+      await left.return();
+      const read = async ({ [name]: handle }) =>
+        Array.fromAsync(await fill(handle).then(() => stream(handle, "SELECT id FROM items")));
+      assert.equal((await app.run(read)).length, 300);
+    }
+  },
+};
 
-  test("a transaction gets the isolation level that it asks for", async () => {
-    await rows(name, "INSERT INTO items (id) VALUES (1)");
-    await run(() =>
-      orm.at("serializable", async (trx) => {
-        await orm.all(trx);
-        // At this level a plain read locks its rows, though in PostgreSQL the lock blocks nobody.
-        if (name === "stock") {
-          await assert.rejects(rows(name, "SELECT id FROM items FOR UPDATE NOWAIT"));
-        } else {
-          assert.ok((await rows(name, "SELECT FROM pg_locks WHERE mode = 'SIReadLock'")).length > 0);
-        }
-      }),
+const WITH_HOOKS = {
+  async "its commit hooks run when both databases have committed, and their errors are only logged"(app, t) {
+    const printed = t.mock.method(console, "error", () => {});
+    const hook = () => assertItems([1]).then(fail);
+    const work = async (tx) => {
+      await app.both(tx, 1);
+      for (const name of NAMES) app[name].afterCommit?.(tx[name], hook);
+    };
+    for (const name of NAMES) app[name].subscribe?.("afterTransactionCommit", hook);
+    await assert.rejects(
+      app.run((tx) => work(tx).then(fail)),
+      FAILURE,
     );
-  });
-}
+    await app.run(work);
+    assert.deepEqual(
+      printed.mock.calls.map((call) => call.arguments[1]),
+      [FAILURE, FAILURE],
+    );
+  },
+};
 
-function fail() {
-  throw FAILURE;
+const WITH_SUBSCRIBERS = {
+  async "a hook before the commit can write, register a hook of ours, or abort the run"({
+    run,
+    both,
+    stock,
+    transactions,
+  }) {
+    let [refuses, mails] = [true, 0];
+    stock.subscribe("beforeTransactionCommit", async (handle) => {
+      await stock.insert(handle, 9);
+      await transactions.afterCommit(() => mails++);
+      if (refuses) throw FAILURE;
+    });
+    await assert.rejects(
+      run((tx) => both(tx, 1)),
+      FAILURE,
+    );
+    refuses = false;
+    await run((tx) => both(tx, 1));
+    await assertItems([1], [1, 9]);
+    assert.equal(mails, 1);
+  },
+  async "a hook that fails after the BEGIN leaks no connection"({ run, orders }) {
+    orders.subscribe("afterTransactionStart", fail);
+    for (const _ of range(12)) await assert.rejects(run(assert.fail), FAILURE);
+  },
+};
+
+const WITH_OWN_END = {
+  async "a handle's own commit or rollback fails the run, and the pool's next user is outside it"(app, t) {
+    t.mock.method(console, "warn", () => {});
+    for (const name of NAMES) {
+      for (const end of ["commit", "rollback"]) {
+        await assert.rejects(
+          app.run((tx) =>
+            app
+              .both(tx, 1)
+              .then(() => tx[name][end]())
+              .catch(() => {}),
+          ),
+          /has ended the transaction/,
+        );
+      }
+      await app[name].insert(app[name].root(), 2);
+    }
+    await assertItems([2]);
+  },
+};
+
+const OWN = {
+  "pg and mysql2": WITH_STREAMS,
+  Kysely: WITH_STREAMS,
+  Knex: { ...WITH_STREAMS, ...WITH_OWN_END },
+  Sequelize: { ...WITH_HOOKS, ...WITH_OWN_END },
+  Drizzle: {
+    async "a consistent snapshot begins with the transaction"({ run, stock }) {
+      const work = (tx) => stock.insert(stock.root(), 1).then(() => stock.all(tx.stock));
+      assert.deepEqual(await run(work, { with: { stock: { withConsistentSnapshot: true } } }), []);
+    },
+  },
+  "Prisma 7": {
+    async "its own timeout aborts both databases"({ run, both }) {
+      const work = (tx) => both(tx, 1).then(() => setTimeout(600));
+      for (const name of NAMES) await assert.rejects(run(work, { with: { [name]: { timeout: 300 } } }));
+      await run((tx) => both(tx, 1));
+    },
+  },
+  TypeORM: {
+    ...WITH_STREAMS,
+    ...WITH_HOOKS,
+    ...WITH_SUBSCRIBERS,
+    async "a hook after the commit can use its manager and start a run, while the function's tasks cannot write"({
+      run,
+      orders,
+      stock,
+    }) {
+      const inHook = Promise.withResolvers();
+      let late;
+      stock.subscribe("afterTransactionCommit", async (manager) => {
+        inHook.resolve();
+        await late;
+        await stock.insert(manager, 1);
+        await run((tx) => orders.insert(tx.orders, 1), { using: ["orders"] });
+      });
+      await run(
+        async (tx) =>
+          void (late = assert.rejects(
+            inHook.promise.then(() => stock.insert(tx.stock, 2)),
+            ENDED,
+          )),
+      );
+      await assertItems([1]);
+    },
+  },
+  MikroORM: {
+    ...WITH_HOOKS,
+    ...WITH_SUBSCRIBERS,
+    async "its flush is part of the run"(app) {
+      const create = (...ids) =>
+        app.run(async (tx) => NAMES.map((name, index) => tx[name].create(app[name].Item, { id: ids[index] })));
+      await create(1, 1);
+      await assert.rejects(create(2, 1), { name: "UniqueConstraintViolationException" });
+      await assertItems([1]);
+    },
+    async "an enclosing transaction is refused"({ run, stock }) {
+      await assert.rejects(
+        stock.transaction(() => run(assert.fail)),
+        /stock: .* call run\(\) outside any other/,
+      );
+    },
+  },
+};
+
+for (const title of Object.keys(ORMS)) {
+  describe(title, () => {
+    for (const [fact, check] of Object.entries({ ...FOR_ALL, ...(title !== "Prisma 8" && WITH_SQL), ...OWN[title] })) {
+      test(fact, { timeout: Number(process.env.TMO) }, async (t) => {
+        const app = await application(title);
+        await check(app, t).finally(app.close);
+      });
+    }
+  });
 }

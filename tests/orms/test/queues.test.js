@@ -1,29 +1,31 @@
-/** Job queues in `orders`, set up by their lines in the guide, with a write to `stock`. */
+/** Job queues in `orders`, used through its handle as the guide says, with a write to `stock`. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { test } from "node:test";
 
-import { makeWorkerUtils, runOnce } from "graphile-worker";
-import { mysqlPool } from "quorate/mysql2";
-import { pgPool } from "quorate/pg";
-import { Transactions } from "quorate/transactions";
+import { runMigrations, runOnce } from "graphile-worker";
+import mysql from "mysql2/promise";
+import { PgBoss } from "pg-boss";
+import { fromMysql2 } from "quorate/transactions";
 
-import { ids, open, ORDERS_URL, rows, STOCK_URL } from "./databases.js";
-import { runGuide } from "./guide.js";
+import { fail, FAILURE, ids, open, ORDERS_URL, rows, STOCK_URL } from "./databases.js";
+import { application, DRIVERS } from "./orms.js";
 
-const FAILURE = new Error("the application has failed");
+const app = await application(DRIVERS);
+const addJob = (client, task, data) => client.query("SELECT graphile_worker.add_job($1, $2)", [task, data]);
 const [{ server_version_num: version }] = await rows("orders", "SHOW server_version_num");
 const OPTIONS = { skip: version < 130_000 && "the queues need PostgreSQL 13" };
 
 test("pg-boss enqueues if and only if the other database commits", OPTIONS, async (t) => {
-  const transactions = open();
-  const { boss } = await runGuide("pg-boss", { transactions });
+  const boss = await new PgBoss(ORDERS_URL).start();
   t.after(() => boss.stop());
   for (const notify of [false, true]) {
     await boss.createQueue(`mail-${notify}`, { notify });
-    await enqueue(transactions, notify ? 2 : 1, (id) => boss.send(`mail-${notify}`, { id }));
+    await enqueue(notify ? 2 : 1, (client, id) =>
+      boss.send(`mail-${notify}`, { id }, { db: { executeSql: (sql, values) => client.query(sql, values) } }),
+    );
     const jobs = await boss.fetch(`mail-${notify}`, { batchSize: 10 });
     assert.deepEqual(
       jobs.map(({ data }) => data.id),
@@ -33,30 +35,22 @@ test("pg-boss enqueues if and only if the other database commits", OPTIONS, asyn
   assert.deepEqual(await ids("stock"), [1, 2]);
 });
 
-test("graphile-worker enqueues if and only if the other database commits", OPTIONS, async (t) => {
-  const transactions = open();
-  const { jobs } = await runGuide("graphile-worker", { transactions });
-  t.after(() => jobs.release());
-  await jobs.migrate();
-  await enqueue(transactions, 1, (id) => jobs.addJob("mail", { id }));
+test("graphile-worker enqueues if and only if the other database commits", OPTIONS, async () => {
+  await runMigrations({ connectionString: ORDERS_URL });
+  await enqueue(1, (client, id) => addJob(client, "mail", { id }));
   const done = [];
   await runOnce({ connectionString: ORDERS_URL, taskList: { mail: ({ id }) => void done.push(id) } });
   assert.deepEqual([done, await ids("stock")], [[1], [1]]);
 });
 
-/** Commits a job and a row with this id, and aborts another pair. The queue's database is not the first one. */
-async function enqueue(transactions, id, send) {
-  const stock = mysqlPool(transactions, "stock").promise();
-  const write = async (each) => {
-    await stock.query("INSERT INTO items (id) VALUES (?)", [each]);
-    await send(each);
-  };
-  await transactions.run(() => write(id));
+/** Commits a job and a row with this id, and aborts another pair. */
+async function enqueue(id, send) {
+  const write = (tx, each) => app.stock.insert(tx.stock, each).then(() => send(tx.orders, each));
+  await app.run((tx) => write(tx, id));
   await assert.rejects(
-    transactions.run(() => write(-id).then(() => Promise.reject(FAILURE))),
+    app.run((tx) => write(tx, -id).then(fail)),
     FAILURE,
   );
-  await stock.end();
 }
 
 test(
@@ -76,14 +70,12 @@ test(
     });
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     const stock = Object.assign(new URL(target), { host: `127.0.0.1:${proxy.address().port}` }).href;
-    const transactions = new Transactions({ participants: { orders: ORDERS_URL, stock } });
-    t.after(() => transactions.close().then(() => proxy.close()));
-    const pool = pgPool(transactions, "orders").on("error", console.error);
-    const jobs = await makeWorkerUtils({ pgPool: pool });
-    t.after(() => pool.end());
+    const pool = mysql.createPool(stock);
+    const transactions = open({ orders: app.orders.orm, stock: fromMysql2(pool) }, {}, { stock });
+    t.after(() => pool.end().then(() => proxy.close()));
     const running = transactions.run(async (tx) => {
-      await tx.mariadb("stock").query("INSERT INTO items (id) VALUES (1)");
-      await jobs.addJob("invoice", { tx: tx.id });
+      await tx.stock.query("INSERT INTO items (id) VALUES (1)");
+      await addJob(tx.orders, "invoice", { tx: tx.id });
     });
     const commit = await held.promise;
     const seen = [];

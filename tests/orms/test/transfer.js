@@ -1,55 +1,33 @@
 /**
- * Moves money from `orders` to `stock` in one run, and prints the number of requests that it sent until `run` resolved.
- * The arguments are the account, the deciding database, and optionally the request before or after which it kills itself.
+ * Books a transfer in `orders` and `stock` in one run, and prints the number of its requests. The arguments are the
+ * transfer's id, the deciding database, and optionally the request before or after which the process kills itself.
  */
 
 import { Socket } from "node:net";
 
-import { mysqlPool } from "quorate/mysql2";
-import { pgPool } from "quorate/pg";
-import { Transactions } from "quorate/transactions";
+import { application } from "./orms.js";
 
-const [account, decidedBy, moment, fatal] = process.argv.slice(2);
-const { ORDERS_URL, STOCK_URL } = process.env;
-const transactions = new Transactions({ participants: { orders: ORDERS_URL, stock: STOCK_URL }, connections: 1 });
-const [orders, stock] = [pgPool(transactions, "orders"), mysqlPool(transactions, "stock").promise()];
-/** The sockets of the branches. Recovery's requests are not counted. */
+const [id, decidedBy, moment, fatal] = process.argv.slice(2);
+/** Matches the first request of a branch. Recovery's connections never send it, and are not counted. */
+const FIRST = /tcp_keepalives_idle|@quorate = GET_LOCK/;
+/** Matches the probes and the claim, which are sent only if the machine is slow. */
+const OPTIONAL = /quorate_probe|SHOW (PROCESSLIST|GLOBAL)|DO GET_LOCK|lock_shared[^;]*$/;
 const branches = new Set();
-let requests;
+let requests = 0;
 
 for (const method of ["_write", "_writev"]) {
   const write = Socket.prototype[method];
   Socket.prototype[method] = function (data, ...rest) {
     const text = method === "_write" ? String(data) : data.map(({ chunk }) => chunk).join();
-    if (text.includes("FROM balances")) branches.add(this);
-    // Nobody waits for the requests that reset a MariaDB session.
-    const isReset = text === "\x01\0\0\0\x1f" || /SET ROLE|USE `/.test(text);
-    const isCounted = requests !== undefined && branches.has(this) && !isReset;
-    const isFatal = isCounted && ++requests === Number(fatal);
+    if (FIRST.test(text)) branches.add(this);
+    const isFatal = branches.has(this) && !OPTIONAL.test(text) && ++requests === Number(fatal);
     if (isFatal && moment === "before") process.kill(process.pid, "SIGKILL");
     write.call(this, data, ...rest);
     if (isFatal) process.kill(process.pid, "SIGKILL");
   };
 }
 
-async function add(connecting, amount) {
-  const connection = await connecting;
-  const update = `UPDATE balances SET amount = amount + ${amount} WHERE id = ${account}`;
-  for (const sql of ["BEGIN", update, "COMMIT"]) await connection.query(sql);
-  connection.release();
-}
-
-// This run opens the connections. The next one counts from the moment at which it has got them back.
-const read = "SELECT id FROM balances WHERE id < 0";
-await transactions.run(() => orders.query(read).then(() => stock.query(read)));
-await transactions.run(
-  async (tx) => {
-    await Promise.all([tx.branch("orders"), tx.branch("stock")]);
-    requests = 0;
-    await add(orders.connect(), -1);
-    await add(stock.getConnection(), 1);
-  },
-  { decidedBy },
-);
+const { run, both } = await application(process.env.ORM);
+await run((tx) => both(tx, Number(id)), { decidedBy });
 console.log(requests);
 process.exit();

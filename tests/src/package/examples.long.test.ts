@@ -22,7 +22,7 @@ before(() => installed.install());
 after(() => installed.remove());
 
 describe("an example works in an empty folder", { concurrency: 2 }, () => {
-  for (const file of fs.readdirSync(EXAMPLES).filter((name) => name.endsWith(".mjs"))) {
+  for (const file of fs.readdirSync(EXAMPLES).filter((name) => /\.m[jt]s$/.test(name))) {
     test(file, async (t) => {
       const text = fs.readFileSync(path.join(EXAMPLES, file), "utf8");
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
@@ -33,7 +33,11 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       fs.writeFileSync(path.join(folder, file), text);
       for (const name of packages) provide(name, folder);
       const script = `cd "$0" && ${await withDatabases(t, command)}`;
-      const program = new Program("sh", ["-c", script, folder]);
+      const program = new Program(
+        "sh",
+        ["-c", script, folder],
+        file.endsWith("ts") ? { NODE_OPTIONS: TYPESCRIPT_OPTIONS } : {},
+      );
       atEnd(t, () => program.kill());
       const ran = await program.complete("", COMMAND_MS);
       assert.deepEqual([ran.status, ran.stdout], [0, output], ran.stderr);
@@ -68,7 +72,7 @@ test("the whole program of the guide to transactions works in an empty folder", 
     "waiting.mjs",
     `import { Transactions } from "quorate/transactions";
     const transactions = new Transactions({ participants: { orders: process.env.ORDERS_URL } });
-    const read = () => transactions.run((tx) => tx.postgres("orders").query("SELECT 1"));
+    const read = () => transactions.run(async () => {});
     await read().catch((error) => console.log(error.message));
     for await (const _ of process.stdin);
     await read();

@@ -13,6 +13,8 @@ import { COMPILER_OPTIONS, type GuideModule, modulesOf, PAGES } from "./guide-mo
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const MODULES = PAGES.flatMap(modulesOf);
+/** Files outside the workspaces that need the same packages as the guides. */
+const PROGRAMS = ["examples/order-in-postgres.mts", "tests/orms/types.ts"];
 /**
  * The folders with the packages that the guides import. The ORMs come first, because they accept only pools whose types are
  * from their own copy of a driver.
@@ -33,7 +35,8 @@ test("every block compiles strictly in the context of its page", async (t) => {
   const installed = new InstalledPackage();
   t.after(() => installed.remove());
   await installed.install();
-  const files = MODULES.map(({ file, source }) => installed.write(file, source));
+  const programs = PROGRAMS.map((file) => ({ file, source: fs.readFileSync(path.join(ROOT, file), "utf8") }));
+  const files = [...MODULES, ...programs].map(({ file, source }) => installed.write(file, source));
   installed.write("tsconfig.json", JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files }));
   const imported = MODULES.flatMap(
     ({ source }) => source.match(/(?<=from "|import\(")(@[\w-]+\/)?\w[\w.-]*(?=["/])/g) ?? [],

@@ -103,31 +103,6 @@ test("the guides and examples name the versions of the optional packages that th
   for (const [text, name, version] of mentions) assert.equal(version, peerVersions[name!], text);
 });
 
-test("the pools are those of the application's drivers, also for the compiler", async (t) => {
-  for (const name of ["pg", "mysql2", "@types"]) {
-    const link = path.join(installed.directory, "node_modules", name);
-    fs.symlinkSync(path.join(ROOT, "node_modules", name), link);
-    t.after(() => fs.unlinkSync(link));
-  }
-  installed.write(
-    "pools.mts",
-    `import type { Pool } from "mysql2/promise";
-    import pg from "pg";
-    import { mysqlPool } from "quorate/mysql2";
-    import { pgDriver, pgPool } from "quorate/pg";
-    import { Transactions } from "quorate/transactions";
-    const participants = { a: "postgres://127.0.0.1:1/a", m: "mysql://127.0.0.1:1/m" };
-    const transactions = new Transactions({ participants });
-    const pools: [pg.Pool, Pool] = [pgPool(transactions, "a"), mysqlPool(transactions, "m").promise()];
-    const refusal = await pools[1].query("DO 1").catch((error) => error.code);
-    console.log(pools[0] instanceof pg.Pool, "types" in pgDriver(transactions, "a"), refusal);
-    await transactions.close();`,
-  );
-  const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
-  await installed.succeeds(`node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`);
-  assert.equal(await installed.succeeds("node pools.mjs"), "true true ECONNREFUSED\n");
-});
-
 test("a lock protects a service, and a cluster runs in a test", async () => {
   const lock = installed.write("lock.ts", exampleOf("A lock in a service"));
   const program = `

@@ -5,11 +5,24 @@
 
 import { randomInt } from "node:crypto";
 
-import { type DistributedTransaction, OutcomeUnknown, Transactions } from "@quorate/transactions/client";
+import {
+  type DistributedTransaction,
+  fromMysql2,
+  fromPg,
+  type Orm,
+  OutcomeUnknown,
+  Transactions,
+} from "@quorate/transactions/client";
+import mysql from "mysql2/promise";
+import pg from "pg";
 
 export const ACCOUNTS = 50;
 const PLACES = ["orders", "stock", "etcd"] as const;
 type Store = (typeof PLACES)[number];
+type Databases = {
+  orders: { url: string; orm: Orm<pg.PoolClient> };
+  stock: { url: string; orm: Orm<mysql.PoolConnection> };
+};
 
 /** A line that the client prints. */
 export interface ReportedTransfer {
@@ -20,7 +33,12 @@ export interface ReportedTransfer {
 
 const WORKERS = 4;
 
-async function add(tx: DistributedTransaction, place: Store, account: number, amount: number): Promise<void> {
+async function add(
+  tx: DistributedTransaction<Databases>,
+  place: Store,
+  account: number,
+  amount: number,
+): Promise<void> {
   if (place === "etcd") {
     const keys = tx.keyspace(place);
     const balance = Number(await keys.get(`account/${account}`)) + amount;
@@ -28,17 +46,17 @@ async function add(tx: DistributedTransaction, place: Store, account: number, am
   }
   if (place === "orders") {
     const text = "UPDATE accounts SET balance = balance + $1 WHERE id = $2";
-    return void (await tx.postgres(place).query(text, [amount, account]));
+    return void (await tx.orders.query(text, [amount, account]));
   }
   const text = "UPDATE accounts SET balance = balance + ? WHERE id = ?";
-  await tx.mariadb(place).query(text, [amount, account]);
+  await tx.stock.query(text, [amount, account]);
 }
 
 function report(transfer: ReportedTransfer): void {
   process.stdout.write(`${JSON.stringify(transfer)}\n`);
 }
 
-async function work(transactions: Transactions, isStopping: () => boolean): Promise<void> {
+async function work(transactions: Transactions<Databases>, isStopping: () => boolean): Promise<void> {
   while (!isStopping()) {
     // All transfers take their locks in the same order, which prevents deadlocks.
     const places = PLACES.filter(() => randomInt(4) > 0);
@@ -54,7 +72,7 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
           await add(tx, first, randomInt(ACCOUNTS), -amount * others.length);
           for (const place of others) await add(tx, place, randomInt(ACCOUNTS), amount);
         },
-        decidedBy === undefined ? {} : { decidedBy },
+        { decidedBy, using: places.filter((place) => place !== "etcd") },
       );
       report({ tx, outcome: "committed", places });
     } catch (error) {
@@ -69,7 +87,14 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
 if (process.argv[2] === "run") {
   let isStopping = false;
   process.stdin.resume().once("end", () => (isStopping = true));
-  const transactions = new Transactions({ endpoints: process.argv.slice(3) });
+  const [orders = "", stock = "", ...endpoints] = process.argv.slice(3);
+  const pools = [new pg.Pool({ connectionString: orders }).on("error", () => {}), mysql.createPool(stock)] as const;
+  const participants: Databases = {
+    orders: { url: orders, orm: fromPg(pools[0]) },
+    stock: { url: stock, orm: fromMysql2(pools[1]) },
+  };
+  const transactions = new Transactions({ endpoints, participants });
   await Promise.all(Array.from({ length: WORKERS }, () => work(transactions, () => isStopping)));
   await transactions.close();
+  await Promise.allSettled(pools.map((pool) => pool.end()));
 }

@@ -14,7 +14,7 @@ import { until } from "@quorate/testkit/wait";
 import { Transactions } from "@quorate/transactions/client";
 
 import { ACCOUNTS, type ReportedTransfer } from "./bank-client.ts";
-import { rowsAt } from "./sql.ts";
+import { addressOf, rowsAt } from "./sql.ts";
 
 const BALANCE = 1000;
 const CLIENT = fileURLToPath(new URL("bank-client.js", import.meta.url));
@@ -52,7 +52,13 @@ export class Bank {
   /** Starts a process that moves money. */
   startClient(): Program {
     const endpoints = NAMES.map((name) => this.cluster.http(name));
-    const client = new Program(process.execPath, [CLIENT, "run", ...endpoints]);
+    const client = new Program(process.execPath, [
+      CLIENT,
+      "run",
+      addressOf(this.postgres),
+      addressOf(this.mariadb),
+      ...endpoints,
+    ]);
     this.clients.push(client);
     return client;
   }

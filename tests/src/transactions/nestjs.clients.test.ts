@@ -81,7 +81,9 @@ before(async () => {
   const STOCK_URL = STOCK_ADMIN_URL.replace("//admin", "//app");
   const ORDERS_REPLICA_URL = ORDERS_URL.replace(/bank$/, "replica");
   for (const PORT of ["3000", "3001"]) {
-    instances.push(node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }));
+    instances.push(
+      node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT, NODE_ENV: "test" }),
+    );
   }
   for (const instance of instances) await instance.prints(/listening at/, COMMAND_MS);
 });

@@ -1,7 +1,7 @@
 /** Runs the tests of the project in `tests/orms`, which is installed apart from the workspaces, on one pair of servers. */
 
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, before, test, type TestContext } from "node:test";
 
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -9,15 +9,14 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { OrmProject } from "./orm-project.ts";
 import { addressOf } from "./sql.ts";
 
-const DEADLINE_MS = 280_000;
+const DEADLINE_MS = 600_000;
+const ORMS = ["pg and mysql2", "Drizzle", "Prisma 7", "Prisma 8", "Kysely", "Knex", "TypeORM", "Sequelize", "MikroORM"];
 const FILES = {
-  pools: "the pools send the queries of a run to its branch",
-  orms: "seven ORMs commit, abort, nest and retry within a run",
-  differential: "concurrent programs have the same outcomes inside and outside a run",
-  generated: "generated programs have the same results inside and outside a run",
-  tenants: "settings, roles, triggers and errors behave within a run as they do outside",
-  crashes: "a bank keeps its sum if its process is killed before or after any request",
-  semantics: "hooks, nested runs, timeouts and replicas work within a run",
+  orms: "each ORM's transactions commit, abort and retry together",
+  generated: "generated programs have the same results in a run as in the ORM's ordinary transaction",
+  sessions: "a run refuses what it cannot enlist, and leaves the application's sessions as they were",
+  ambient: "the methods of both libraries for @Transactional() join a run",
+  semantics: "hooks, nested runs and timeouts work within a run",
   queues: "job queues enqueue atomically with a write to another database",
 };
 
@@ -33,17 +32,22 @@ after(async () => {
 });
 
 for (const [file, title] of Object.entries(FILES)) {
-  test(title, async (t) => {
-    const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
-      ORDERS_URL: addressOf(postgres),
-      STOCK_URL: addressOf(mariadb),
-      STOCK_ADMIN_URL: addressOf({ url: mariadb.adminUrl, password: mariadb.password }),
-      // Use a time zone other than UTC. If two connections were configured differently, their timestamps would then
-      // disagree and the tests would notice.
-      TZ: "America/New_York",
-    });
-    t.after(() => program.kill());
-    const { status, stdout, stderr } = await program.complete("", DEADLINE_MS);
-    assert.equal(status, 0, stdout + stderr);
+  test(title, (t) => runFile(t, file));
+}
+
+for (const orm of ORMS) {
+  test(`with ${orm}, a bank keeps its sum if its process is killed before or after any request`, (t) =>
+    runFile(t, "crashes", orm));
+}
+
+async function runFile(t: TestContext, file: string, orm = ""): Promise<void> {
+  const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
+    ORDERS_URL: addressOf(postgres),
+    STOCK_URL: addressOf(mariadb),
+    STOCK_ADMIN_URL: addressOf({ url: mariadb.adminUrl, password: mariadb.password }),
+    ORM: orm,
   });
+  t.after(() => program.kill());
+  const { status, stdout, stderr } = await program.complete("", DEADLINE_MS);
+  assert.equal(status, 0, stdout + stderr);
 }

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { HttpPort } from "@quorate/http";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
-import { Transactions } from "@quorate/transactions/client";
+import { fromPg, Transactions } from "@quorate/transactions/client";
 
 import { addressIn, ask, Running } from "../harness.fixture.ts";
 
@@ -61,13 +61,14 @@ test("participants are registered, transactions in doubt listed and resolved", a
   assert.match((await tx("remove", "billing")).stderr, /there is no participant billing/);
 
   // A client registers its own participants. If it cannot, its error shows the command to run, without the password.
-  const participants = { billing: url, shop: "postgres://app:secret@127.0.0.1:1/shop" };
+  const orm = fromPg(Object.assign({ connect: () => assert.fail("the pool is not used") }, { totalCount: 0 }));
+  const participants = { billing: url, shop: { url: "postgres://app:secret@127.0.0.1:1/shop", orm } };
   const transactions = new Transactions({ endpoints: [endpoint], participants });
   t.after(() => transactions.close());
-  await transactions.run((each) => each.http("billing").add(1));
+  await transactions.run((each) => each.http("billing").add(1), { using: [] });
   assert.match((await tx("participants")).stdout, new RegExp(`billing +http +${url}`));
   await assert.rejects(
-    transactions.run((each) => each.postgres("shop").query("SELECT 1")),
+    transactions.run(async () => {}),
     /nothing was committed: shop: .* run quorate tx add shop postgres:\/\/app@127.0.0.1:1\/shop --password-file/,
   );
 });

@@ -120,7 +120,7 @@ export function explained(error: unknown, participant: string | undefined, await
 function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[]): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
-    return `${place}: look for slow queries and held locks, or raise timeoutMs`;
+    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs`;
   }
   if (wasRefused(error)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;

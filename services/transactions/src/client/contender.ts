@@ -28,13 +28,8 @@ export class Contention {
 
 export class Contender {
   readonly contention: Contention;
-  readonly isSerializable: boolean;
   readonly timestamp: string = newTimestamp();
   attempts = 0;
-  /**
-   * The databases in which the next attempt opens its branches before it calls the application's code, in this order.
-   */
-  inAdvance: readonly string[] = [];
   /**
    * Statements of other transactions that we suspected of waiting for our locks, and for which we have already rolled
    * back. If such a statement is still waiting, another session must be blocking it, so we do not roll back for it
@@ -44,9 +39,8 @@ export class Contender {
   private endTurn: (() => void) | undefined;
   private turnTimer: NodeJS.Timeout | undefined;
 
-  constructor(contention: Contention, isolation: "serializable" | undefined) {
+  constructor(contention: Contention) {
     this.contention = contention;
-    this.isSerializable = isolation !== undefined;
   }
 
   /**

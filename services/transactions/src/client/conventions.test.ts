@@ -10,7 +10,6 @@ import { JsonClient } from "@quorate/calls/node";
 import { until } from "@quorate/testkit/wait";
 
 import { startAccounts, transfer } from "../accounts.fixture.ts";
-import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
 import { OutcomeUnknown, schemaStatements, Transactions } from "./index.ts";
 
@@ -140,7 +139,6 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
   ]) {
     assert.throws(() => new Transactions(options as never), TypeError, JSON.stringify(options));
   }
-  assert.throws(() => pgPool(transactions, "shop"), TypeError);
   assert.throws(() => schemaStatements(url, { grants: "app" } as never), TypeError);
   await assert.rejects(transactions.run("SELECT 1" as never), TypeError);
   await assert.rejects(

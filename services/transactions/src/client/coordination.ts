@@ -9,7 +9,7 @@ import { type CommitDriver, resolveOutcome } from "@quorate/commit/ledger";
 import type { Connections } from "../participants/directory.ts";
 import { ExpiringTimers, perform } from "../tasks.ts";
 import type { Stop } from "./stop.ts";
-import type { DistributedTransaction, AttemptOptions } from "./transaction.ts";
+import type { Transaction, AttemptOptions } from "./transaction.ts";
 
 /** The settings of one attempt. */
 export interface Plan {
@@ -38,24 +38,24 @@ export interface Coordination {
    */
   begin(plan: Plan): Begun | Promise<Begun>;
   /** Runs after the application's work, while the branches still accept queries. */
-  afterWork?(tx: DistributedTransaction, plan: Plan): Promise<void> | undefined;
+  afterWork?(tx: Transaction, plan: Plan): Promise<void> | undefined;
   /** Calls `step`, which prepares the transaction's branches. */
   prepare?(step: () => Promise<void>): Promise<void>;
   /**
    * Returns the functions through which the commit protocol records a decision in the ledger (the store of commit
    * decisions).
    */
-  ledgerFor(tx: DistributedTransaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
+  ledgerFor(tx: Transaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
   /**
    * Updates the list of participants after a failed attempt. Returns whether an outdated list caused the error.
    * @param participant - The participant that failed, if known.
    */
-  refresh(tx: DistributedTransaction, error: unknown, participant: string | undefined, plan: Plan): Promise<boolean>;
+  refresh(tx: Transaction, error: unknown, participant: string | undefined, plan: Plan): Promise<boolean>;
   /**
    * If `tx` failed because the wrong database was chosen to store its commit decision, returns the database to use for
    * the next attempt.
    */
-  betterDecider(tx: DistributedTransaction, error: unknown, plan: Plan): string | undefined;
+  betterDecider(tx: Transaction, error: unknown, plan: Plan): string | undefined;
   /** Waits until `participants` is known. */
   ready?(signal: AbortSignal): Promise<void>;
   /** Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first. */

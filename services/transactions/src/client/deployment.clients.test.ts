@@ -7,11 +7,10 @@ import { branchId, Commit, nameAt, type RecoveryEvent } from "@quorate/commit/le
 import { until } from "@quorate/testkit/wait";
 
 import { Administration, applySchema } from "../administration.ts";
-import { addresses, administer, createDatabase, query, SERVERS, urlOf } from "../participants/databases.fixture.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, createDatabase, SERVERS, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { type Branch, type Participant, withPassword } from "../participants/participant.ts";
-import { mysqlPool } from "../pools/mysql2.ts";
-import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
 import { perform, systemTimers } from "../tasks.ts";
 import { type DistributedTransaction, Transactions, type TransactionsOptions } from "./index.ts";
@@ -21,8 +20,8 @@ const HOUR_MS = 3_600_000;
 const { a, m } = addresses;
 let lastId = 0;
 
-function open(t: TestContext, options: TransactionsOptions): Transactions {
-  const transactions = new Transactions(options);
+function open(t: TestContext, options: TransactionsOptions<Record<string, string>>): PooledClient {
+  const transactions = new PooledClient(options.participants!, options);
   t.after(() => transactions.close());
   return transactions;
 }
@@ -44,8 +43,7 @@ async function prepare(t: TestContext, decider: "a" | "m") {
     const participant = (await participants.get(name))!;
     assert.ok(participant.type === "postgres" || participant.type === "mariadb");
     const branch = await participant.begin(nameAt(name, id, decider), { lockMs: 5000, idleMs: HOUR_MS });
-    const work: { query(text: string): Promise<unknown> } = branch;
-    await work.query(`INSERT INTO items VALUES (${++lastId}, 1)`);
+    await branch.write(`INSERT INTO items VALUES (${++lastId}, 1)`);
     branches.set(name, Promise.resolve(branch));
   }
   const refuse = () => assert.fail("a database decides");
@@ -95,19 +93,13 @@ test("a role that may not create tables is told the command, and works once that
   }
 });
 
-test("branches and pools ask a function for the password of each new connection", async (t) => {
+test("Quorate's own connections ask a function for the password", async (t) => {
   let token = "expired";
   const secret = () => (token === "" ? Promise.reject(new Error("no token")) : Promise.resolve(token));
   const participants = { a: { url: urlOf("postgres", "a"), secret }, m: { url: urlOf("mariadb", "m"), secret } };
-  const transactions = open(t, { participants });
-  const [one, other] = [pgPool(transactions, "a"), mysqlPool(transactions, "m").promise()];
-  t.after(() => Promise.all([one.end(), other.end()]));
-  const calls = [
-    () => transactions.run(insertInto("a"), { decidedBy: "a" }),
-    () => transactions.run(insertInto("m"), { decidedBy: "m" }),
-    () => one.query("SELECT 1"),
-    () => other.query("SELECT 1"),
-  ];
+  const transactions = new Transactions({ participants });
+  t.after(() => transactions.close());
+  const calls = ["a", "m"].map((decidedBy) => () => transactions.run(async () => {}, { decidedBy }));
   for (const call of calls) await assert.rejects(call(), /password/);
   token = "";
   for (const call of calls) await assert.rejects(call(), /[am]: its secret function has failed: no token/);
@@ -136,24 +128,6 @@ for (const [decider, follower] of [
   });
 }
 
-test("the next run finds none of the settings and session locks that a SELECT has left in PostgreSQL", async (t) => {
-  const transactions = open(t, { participants: { a }, connections: 1 });
-  const rows = (sql: string) => transactions.run((tx) => query(tx, "a", sql));
-  await rows("CREATE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', false) $$");
-  const left = "SELECT 1 WHERE current_setting('app.tenant', true) = '7' UNION SELECT 2 FROM pg_locks WHERE objid = 77";
-  for (const sql of [
-    "SET app.tenant = 7",
-    "SELECT 1, set_config('app.tenant', '7', false)",
-    "SELECT enter()",
-    "SELECT * FROM enter()",
-    "SELECT 1, pg_advisory_lock(77)",
-  ]) {
-    await rows(sql);
-    const result = await rows(left);
-    assert.deepEqual(result, [], sql);
-  }
-});
-
 test("the counters tell commits, aborts and retries apart", async (t) => {
   const transactions = open(t, { participants: { a, m } });
   let conflicts = 2;
@@ -170,10 +144,13 @@ test("the counters tell commits, aborts and retries apart", async (t) => {
 test("while the cluster is down, a run that writes to one database commits, and one that writes to two does not", async (t) => {
   const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"] });
   for (const name of ["a", "m"]) {
-    const { tx } = await transactions.commit(async (each) => {
-      await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
-      await insertInto(name)(each);
-    });
+    const { tx } = await transactions.commit(
+      async (each) => {
+        await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
+        await insertInto(name)(each);
+      },
+      { with: { m: { accessMode: name === "m" ? "read write" : "read only" } } },
+    );
     assert.equal(await transactions.outcome(tx), "committed");
   }
   const first = lastId + 1;

@@ -1,5 +1,17 @@
 export { OutcomeUnknown, TransactionAborted } from "./aborted.ts";
-export { deferCommitHooks } from "./commit-hooks.ts";
+export {
+  fromDrizzle,
+  fromKnex,
+  fromKysely,
+  fromMikroOrm,
+  fromMysql2,
+  fromPg,
+  fromPrisma,
+  fromSequelize,
+  fromTypeOrm,
+  type SqlTransactionOptions,
+} from "../enlist/adapters.ts";
+export type { Orm } from "../enlist/orm.ts";
 export type { KeyspaceWork, KeyspacePutOptions } from "./keyspace-work.ts";
 export type { ParticipantAddress } from "../participants/directory.ts";
 export type { ParticipantHealth } from "@quorate/commit/ledger";
@@ -7,5 +19,5 @@ export type { TransactionRunOptions } from "./run.ts";
 export { type SchemaOptions, schemaStatements } from "../participants/schema.ts";
 export type { PasswordFunction } from "../participants/passwords.ts";
 export type { TransactionStats } from "./stats.ts";
-export type { HttpWork, MariaDbWork, PostgresWork, DistributedTransaction } from "./transaction.ts";
+export type { HttpWork, DistributedTransaction } from "./transaction.ts";
 export { Transactions, type TransactionsOptions } from "./transactions.ts";

@@ -3,11 +3,13 @@
  * JTA and Spring, so that two atomic functions make up an atomic one.
  */
 
+import { isDeepStrictEqual } from "node:util";
+
 import { QuorateError, waitFor } from "@quorate/calls";
 
 import { TimeLimit, within } from "../time.ts";
 import { type TransactionRunOptions } from "./run.ts";
-import type { DistributedTransaction } from "./transaction.ts";
+import type { Job, Transaction } from "./transaction.ts";
 
 const SEPARATE = "for a separate transaction, use transactions.outside()";
 
@@ -15,17 +17,13 @@ const SEPARATE = "for a separate transaction, use transactions.outside()";
  * Runs `work` as a part of `tx`. If it fails, `tx` can no longer commit, because it may contain half of that work.
  * @throws the error of `work`, or QuorateError `refused` if an option cannot take effect in `tx`
  */
-export async function joinRun<T>(
-  tx: DistributedTransaction,
-  work: (tx: DistributedTransaction) => Promise<T>,
-  options: TransactionRunOptions,
-): Promise<T> {
+export async function joinRun<T>(tx: Transaction, { work, orms }: Job<T>, options: TransactionRunOptions): Promise<T> {
   const { timeoutMs, signal } = options;
-  const obstacle = obstacleTo(tx, options);
+  const obstacle = obstacleTo(tx, orms, options);
   if (obstacle !== undefined) throw new QuorateError("refused", `${obstacle}; ${SEPARATE}`);
   tx.joinedRuns++;
   try {
-    const result = waitFor(Promise.resolve(work(tx)), { signal }, "no answer");
+    const result = waitFor(Promise.resolve(work(tx.handles!)), { signal }, "no answer");
     return await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
   } catch (error) {
     tx.failJoinedRun(error, error instanceof TimeLimit || signal?.aborted === true);
@@ -35,12 +33,19 @@ export async function joinRun<T>(
   }
 }
 
-function obstacleTo(tx: DistributedTransaction, options: TransactionRunOptions): string | undefined {
+function obstacleTo(tx: Transaction, orms: Job<unknown>["orms"], options: TransactionRunOptions): string | undefined {
   const { key = "", decidedBy, isolation } = options;
-  if (!tx.isWorking) return "the run around this one has ended: await the inner run";
+  if (tx.isClosed) return "the run around this one has ended: await the inner run";
   const joins = "this run joins the one around it, so";
   if (key !== "") return `${joins} only the outer run can have a key`;
-  if (isolation !== undefined && !tx.isSerializable) {
+  for (const { name, options: own } of orms) {
+    const outer = tx.job.orms.find((each) => each.name === name);
+    if (outer === undefined)
+      return `${joins} it cannot use ${name}: add that to the outer run's using, or leave it out of this one's`;
+    if (own !== undefined && !isDeepStrictEqual(own, outer.options))
+      return `${joins} the outer run needs the same with.${name}`;
+  }
+  if (isolation !== undefined && tx.limits.level === undefined) {
     return `${joins} the outer run needs isolation: "serializable" too`;
   }
   if (decidedBy !== undefined && decidedBy !== tx.decider) {

@@ -7,11 +7,8 @@ import { createHash } from "node:crypto";
 
 import type { TxId } from "@quorate/commit";
 
-import type { DatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
-import { Settings } from "../pools/settings.ts";
-import { Unit } from "../pools/shared-branch.ts";
-import type { DistributedTransaction } from "./transaction.ts";
+import type { Transaction } from "./transaction.ts";
 
 /** Number of expired keys that one statement deletes. */
 const SWEPT = 1000;
@@ -53,12 +50,10 @@ export class KeyTable {
    * @param result - The transaction name to report when the application later repeats the call with this key.
    * @throws the driver's error if the other transaction has committed
    */
-  async insert(tx: DistributedTransaction, key: string, result: TxId): Promise<void> {
+  async insert(tx: Transaction, key: string, result: TxId): Promise<void> {
     const { type, schema } = await this.database();
     const text = `INSERT INTO ${schema}.keys (digest, tx) VALUES ('${digestOf(key)}', '${result}')`;
-    // A unit of its own gives the statement the participant's role, whatever the application's connections have set.
-    const send = (branch: DatabaseBranch & { query(text: string): Promise<unknown> }) => branch.query(text);
-    await tx.sharedBranch(this.name, type).query(new Unit("own", new Settings(), {}), undefined, send);
+    await (await tx.branch(this.name, type)).write(text);
   }
 
   private async sweep(database: Database): Promise<void> {

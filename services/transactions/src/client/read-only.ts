@@ -20,6 +20,7 @@ const END_MS = 5000;
  * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
  *
  * @param decider - The database that stores the decision if other participants must prepare.
+ * @param hasKey - Whether the run has an idempotency key. The deciding database then decides even for a single other one.
  * @param removed - Receives the removed branches, for {@link endReadOnly}.
  * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
  * @returns The remaining branches, as replies that have already arrived.
@@ -28,6 +29,7 @@ const END_MS = 5000;
 export async function removeReadOnly(
   branches: Map<string, Promise<Branch>>,
   decider: string | undefined,
+  hasKey: boolean,
   removed: Branch[],
   hasFailed: () => boolean,
 ): Promise<ReadonlyMap<string, Reply<Branch>>> {
@@ -41,7 +43,7 @@ export async function removeReadOnly(
   if (hasFailed()) return remaining;
   const votes = all.map(({ name, branch }, index) => ({ name, branch, vote: answers[index] }));
   const writers = votes.filter(({ vote }) => vote === "written");
-  const needsDecider = writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
+  const needsDecider = hasKey || writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) {
@@ -50,16 +52,18 @@ export async function removeReadOnly(
     }
     branches.delete(name);
     // The database that must store the commit decision has a `READ ONLY` branch, which cannot do that. The commit will
-    // open a second branch there, so end this one now to free its connection.
-    if (decides) endReadOnly([branch], "aborted");
-    else removed.push(branch);
+    // open a second branch there, so end this one now to free its place in a pooler.
+    if (decides) branch.settle("aborted").catch(() => {});
+    removed.push(branch);
   }
   return remaining;
 }
 
-/** Ends read-only branches in the background, because the outcome no longer depends on them. */
-export function endReadOnly(branches: readonly Branch[], outcome: Outcome): void {
-  for (const branch of branches) {
-    within(performance.now() + END_MS, branch.settle(outcome)).catch(() => branch.abandon());
-  }
+/**
+ * Ends read-only branches. It never rejects, because the outcome no longer depends on them.
+ * @param deadlineMs - The run's deadline, by `performance.now`.
+ */
+export function endReadOnly(branches: readonly Branch[], outcome: Outcome, deadlineMs: number): Promise<unknown> {
+  const endMs = Math.min(deadlineMs, performance.now()) + END_MS;
+  return Promise.all(branches.map((branch) => within(endMs, branch.settle(outcome)).catch(() => branch.abandon())));
 }

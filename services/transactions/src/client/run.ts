@@ -1,18 +1,18 @@
 /**
- * One call of `run`. Each attempt runs the work on its own connections to the databases, and drives the steps of its
+ * One call of `run`. Each attempt runs the work in new transactions of the application's ORMs, and drives the steps of its
  * `Commit`. After a conflict or a lost connection there is another attempt.
  */
 
-import { checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
+import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
-import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";
+import type { OptionsOf } from "../enlist/orm.ts";
+import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
-import type { Hook } from "../pools/shared-branch.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
 import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
@@ -22,9 +22,20 @@ import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
 import type { Stop } from "./stop.ts";
-import { DistributedTransaction } from "./transaction.ts";
+import { type Job, Transaction } from "./transaction.ts";
 
-/** The options of `Transactions.run`. */
+/** The options of `Transactions.run` whose types depend on your participants. */
+export interface OrmOptions<Participants = unknown, Names extends keyof Participants = never> {
+  /**
+   * The databases in which to open a transaction. Each takes a connection from its pool before your function is called.
+   * Default: all that have an `orm`.
+   */
+  readonly using?: readonly Names[] | undefined;
+  /** The ORMs' own options for their transactions, such as an isolation level, by the database's name. */
+  readonly with?: NoInfer<{ readonly [Name in Names]?: OptionsOf<Participants[Name]> }> | undefined;
+}
+
+/** The options of `Transactions.run`, apart from `using` and `with`. */
 export interface TransactionRunOptions {
   /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
   readonly timeoutMs?: number | undefined;
@@ -70,7 +81,7 @@ export interface RunContext {
 
 /** How far an attempt has come. */
 interface Progress {
-  tx?: DistributedTransaction;
+  tx?: Transaction;
   commit?: Commit;
   /** The branches that have only read, and so take no part in the commit. */
   readonly readOnly: Branch[];
@@ -78,15 +89,17 @@ interface Progress {
   writers?: Attempt["branches"];
   /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
-  /** The error of the application's function, which must reach the caller as it is. */
-  thrown?: unknown;
 }
 
 export const TIMEOUT_MS = 10_000;
 /** Timeout of the query for an idempotency key after a failed attempt. */
 const KEY_MS = 1000;
+/** How long an attempt that has not committed waits for the ORMs to run their rollback hooks. */
+const HOOKS_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
-const RUN_OPTIONS: OptionNames<TransactionRunOptions> = {
+const RUN_OPTIONS: OptionNames<TransactionRunOptions & OrmOptions> = {
+  using: true,
+  with: true,
   timeoutMs: true,
   signal: true,
   key: true,
@@ -94,8 +107,9 @@ const RUN_OPTIONS: OptionNames<TransactionRunOptions> = {
   isolation: true,
 };
 
+/** @internal */
 export class Run<T> {
-  private readonly work: (tx: DistributedTransaction) => Promise<T>;
+  private readonly job: Job<T>;
   private readonly configured: Coordination;
   /**
    * Coordinates the current attempt. It differs from `configured` if the cluster did not answer, and the attempt
@@ -106,13 +120,12 @@ export class Run<T> {
   private needsCluster = false;
   private readonly context: RunContext;
   private readonly contender: Contender;
-  /** The isolation levels that earlier attempts have found to be necessary, by participant. */
-  private readonly levels = new Map<string, Level>();
+  private readonly level: BranchLimits["level"];
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
   /** The `afterCommit` hooks of the attempt that has committed. */
-  private hooks: readonly Hook[] = [];
+  private hooks: readonly (() => unknown)[] = [];
   /** The OpenTelemetry span of all attempts together, if the application traces. */
   private span: Span | undefined;
   private attempts = 0;
@@ -120,17 +133,18 @@ export class Run<T> {
 
   /** @param options - Checked options. */
   constructor(
-    work: (tx: DistributedTransaction) => Promise<T>,
+    job: Job<T>,
     options: TransactionRunOptions,
     stop: Stop,
     coordination: Coordination,
     context: RunContext,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    this.work = work;
+    this.job = job;
+    this.level = isolation && "SERIALIZABLE";
     this.coordination = this.configured = coordination;
     this.context = context;
-    this.contender = new Contender(context.contention, isolation);
+    this.contender = new Contender(context.contention);
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, stop };
   }
 
@@ -158,7 +172,7 @@ export class Run<T> {
       const text = `${tx} has committed, but its changes at ${pending.join(", ")} appear only after recovery has reached them`;
       this.log("warn", { tx, pending }, text);
     }
-    for (const { call } of this.hooks) {
+    for (const call of this.hooks) {
       try {
         await call();
       } catch (err) {
@@ -227,7 +241,7 @@ export class Run<T> {
   }
 
   private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
-    const { contender, levels, plan } = this;
+    const { contender, level, plan } = this;
     const { deadlineMs, stop } = plan;
     const starting = this.begin();
     const { name, readKeys } =
@@ -235,21 +249,16 @@ export class Run<T> {
     const { coordination } = this;
     const { participants } = coordination;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const limits: BranchLimits = {
-      lockMs: Math.ceil(idleMs / 2),
-      idleMs,
-      level: contender.isSerializable ? "SERIALIZABLE" : undefined,
-    };
+    const limits: BranchLimits = { lockMs: Math.ceil(idleMs / 2), idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
     // V8 would put a function that is assigned straight to a property into its old generation, and the attempt with it.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
-    const tx = (progress.tx = new DistributedTransaction({
+    const tx = (progress.tx = new Transaction(this.job, {
       name,
       readKeys,
       participants,
       limits,
-      levels,
       contender,
       interrupt,
     }));
@@ -259,7 +268,7 @@ export class Run<T> {
       stop.check();
       value = await new Promise((resolve, reject) => {
         fail = reject;
-        void this.allWork(tx, progress, resolve, reject);
+        this.allWork(tx, progress).then(resolve, reject);
       });
       if (coordination !== this.configured) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx, progress.writers)).prepare();
@@ -269,13 +278,8 @@ export class Run<T> {
       stop.check();
     } catch (error) {
       progress.awaited = tx.awaited;
-      tx.close();
-      // Cancel the running statements, unless the attempt is giving way in a deadlock. Its statement is then only
-      // waiting for a lock, and rolling back its other branches helps to free that lock. Deadlocks come in series, and
-      // cancelling would cost two new connections for each.
-      if (!(error instanceof Yielded)) tx.cancelQueries();
-      endReadOnly(progress.readOnly, "aborted");
-      await perform((progress.commit ?? this.newCommit(tx)).abort());
+      tx.abort(error);
+      await this.finish(tx, progress, false, perform((progress.commit ?? this.newCommit(tx)).abort()));
       throw error;
     } finally {
       clearTimeout(timer);
@@ -284,11 +288,28 @@ export class Run<T> {
     try {
       const deciding = progress.commit.decide();
       ending = await inPhase("commit", tx, () => perform(deciding));
-      if (ending.type === "committed") this.hooks = tx.hooks;
+      if (ending.type === "committed") this.hooks = tx.hooks.calls;
       return resultOf(ending, value);
     } finally {
-      endReadOnly(progress.readOnly, ending?.type === "committed" ? "committed" : "aborted");
+      await this.finish(tx, progress, ending?.type === "committed");
     }
+  }
+
+  /**
+   * Ends the read-only branches, and then the ORMs' transactions.
+   * @param others - The rollback of the other branches, if it is still running.
+   */
+  private async finish(
+    tx: Transaction,
+    { readOnly }: Progress,
+    hasCommitted: boolean,
+    others?: Promise<void>,
+  ): Promise<void> {
+    const { deadlineMs } = this.plan;
+    if (readOnly.length > 0) await endReadOnly(readOnly, hasCommitted ? "committed" : "aborted", deadlineMs);
+    await others;
+    const ended = tx.finish(hasCommitted);
+    await (hasCommitted ? ended : atMost(HOOKS_MS + Math.min(0, deadlineMs - performance.now()), ended));
   }
 
   /** Chooses the coordinator of the next attempt, and starts the attempt there. */
@@ -301,34 +322,16 @@ export class Run<T> {
     return (this.needsCluster ? undefined : configured.standIn?.(plan))?.then(beginAt) ?? beginAt(undefined);
   }
 
-  /** Runs the application's function and collects the votes. Reports to callbacks, because an interruption may come first. */
-  private async allWork(
-    tx: DistributedTransaction,
-    progress: Progress,
-    resolve: (value: T) => void,
-    reject: (error: unknown) => void,
-  ): Promise<void> {
-    let isInWork = false;
-    try {
-      for (const name of this.contender.inAdvance) await tx.branch(name);
-      isInWork = true;
-      const value = await this.work(tx);
-      isInWork = false;
-      const added = this.coordination.afterWork?.(tx, this.plan);
-      if (added !== undefined) await added;
-      tx.checkOpen();
-      tx.endWork();
-      progress.writers = await removeReadOnly(
-        tx.branches,
-        tx.decider,
-        progress.readOnly,
-        () => progress.awaited !== undefined,
-      );
-      resolve(value);
-    } catch (error) {
-      if (isInWork) progress.thrown = error;
-      reject(error);
-    }
+  /** Runs the application's function and collects the votes. The attempt may be interrupted meanwhile. */
+  private async allWork(tx: Transaction<T>, progress: Progress): Promise<T> {
+    const value = await tx.perform();
+    const added = this.coordination.afterWork?.(tx, this.plan);
+    if (added !== undefined) await added;
+    tx.checkOpen();
+    tx.endWork();
+    const hasKey = this.plan.key !== "";
+    progress.writers = await removeReadOnly(tx.branches, tx.decider, hasKey, progress.readOnly, () => tx.hasAborted);
+    return value;
   }
 
   /**
@@ -336,14 +339,14 @@ export class Run<T> {
    * places would still be atomic, but the cluster could not recover it after a crash, and that recovery is why the
    * application uses a cluster.
    */
-  private async checkSingleDatabase(tx: DistributedTransaction): Promise<void> {
+  private async checkSingleDatabase(tx: Transaction): Promise<void> {
     const branches = await Promise.all(tx.branches.values());
     if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
     this.needsCluster = true;
     throw new TransactionAborted(tx.id, "unavailable", "");
   }
 
-  private newCommit(tx: DistributedTransaction, branches: Attempt["branches"] = tx.branches): Commit {
+  private newCommit(tx: Transaction, branches: Attempt["branches"] = tx.branches): Commit {
     const { coordination, plan } = this;
     const { id, decider: decidedBy, hasKeys } = tx;
     const { timers } = this.context;
@@ -369,7 +372,7 @@ export class Run<T> {
     if (hasCode(error, "cancelled")) return false;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
     const isPassing =
-      error !== progress.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
+      error !== progress.tx?.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
     // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
     // cluster knows. Retry with the cluster.
     if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
@@ -378,7 +381,7 @@ export class Run<T> {
     }
     if (tx === undefined) return isPassing;
     // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
-    if (error !== progress.thrown && wasRefused(error)) return ++this.refusals === 1;
+    if (error !== progress.tx?.thrown && wasRefused(error)) return ++this.refusals === 1;
     const decider = plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
     if (decider !== undefined) {
       this.plan = { ...plan, decidedBy: decider };
@@ -399,14 +402,14 @@ export class Run<T> {
     if (hasCode(error, "cancelled")) return error;
     const participant = failedAt(error, progress);
     // A TypeError before the work reports an option that does not fit the participants.
-    const isCallers = error === progress.thrown || (progress.tx === undefined && error instanceof TypeError);
+    const isCallers = error === progress.tx?.thrown || (progress.tx === undefined && error instanceof TypeError);
     const reported = isCallers ? error : ownFailure(error, participant);
     return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
   }
 }
 
 /** Runs one phase of the two-phase commit in its own span. */
-function inPhase<T>(phase: "prepare" | "commit", tx: DistributedTransaction, step: () => Promise<T>): Promise<T> {
+function inPhase<T>(phase: "prepare" | "commit", tx: Transaction, step: () => Promise<T>): Promise<T> {
   return traced(`quorate.transaction.${phase}`, { isRequest: true }, (span) => {
     span?.setAttributes({ "quorate.transaction.participants": tx.names.join(",") });
     return step();

@@ -51,19 +51,15 @@ async function run(scenario: Scenario): Promise<Ending> {
   mock.method(performance, "now", () => Date.now());
   const at = (ms: number) => (ms === Infinity ? new Promise(() => {}) : pause(ms - Date.now()));
   const branch = {
-    query: () => at(TIMEOUT_MS - 2 * STEP_MS),
-    level: "READ COMMITTED",
-    defaultLevel: "READ COMMITTED",
-    isEmpty: true,
-    enter: () => {},
-    blocked: () => Promise.resolve([]),
+    add: () => at(TIMEOUT_MS - 2 * STEP_MS),
     prepare: () => Promise.resolve(),
     commit: () => at(Infinity),
     settle: () => at(settledMs),
     abandon: () => {},
   };
   const decide = () => at(outcomeMs).then(() => "committed");
-  const database = { type: "postgres", begin: () => Promise.resolve(branch), decide };
+  // This participant takes its work like a service, so that it needs no ORM, and decides like a database.
+  const database = { type: "http", begin: () => Promise.resolve(branch), decide };
   mock.method(Participants.prototype, "get", () => Promise.resolve(database));
   const send = async (_: string, path: string, __: unknown, waitMs: number) => {
     const view = { ledger: "l", isLeader: true, timeMs: 0, participants: [] };
@@ -76,7 +72,7 @@ async function run(scenario: Scenario): Promise<Ending> {
   mock.method(JsonClient.prototype, "send", send);
 
   const transactions = new Transactions({ endpoints: ["node:1"], logger: collecting([]) });
-  const work = (tx: DistributedTransaction) => Promise.all(["a", "b"].map((name) => tx.postgres(name).query("")));
+  const work = (tx: DistributedTransaction) => Promise.all(["a", "b"].map((name) => tx.http(name).add("")));
   for (let count = 0; count < ahead; count++) transactions.run(work, { timeoutMs: 60_000 }).catch(() => {});
   const running = transactions.commit(work, { ...options, timeoutMs: TIMEOUT_MS }).then(
     ({ pending }) => ({ outcome: "committed", pending }),

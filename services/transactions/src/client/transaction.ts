@@ -1,4 +1,4 @@
-/** One attempt at a transaction: its branches and its work in key spaces. */
+/** One attempt at a transaction: its ORMs' transactions, its branches, and its work in key spaces. */
 
 import { randomInt } from "node:crypto";
 
@@ -6,28 +6,63 @@ import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { nameAt, txIdOf } from "@quorate/commit/ledger";
 
-import type { Level } from "../participants/database-branch.ts";
+import { Enlistment } from "../enlist/enlistment.ts";
+import type { Adapter, HandleOf, OrmName } from "../enlist/orm.ts";
+import { type Scope, scopes } from "../enlist/pools.ts";
 import type { Connections } from "../participants/directory.ts";
-import type { DatabaseType } from "../participants/keywords.ts";
-import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
-import type { PostgresBranch } from "../participants/postgres-branch.ts";
-import { isLockRefusal, isTemporary } from "../participants/temporary.ts";
-import { type Hook, SharedBranch } from "../pools/shared-branch.ts";
+import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { ended } from "./aborted.ts";
-import { bareWork } from "./bare-work.ts";
+import type { Contender } from "./contender.ts";
+import { Hooks } from "./hooks.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
-import type { Contender } from "./contender.ts";
 import { Waits } from "./waits.ts";
 
-type BranchOf<T extends OpenParticipant["type"]> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
+type Type = OpenParticipant["type"];
+type BranchOf<T extends Type> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
 
-/** Work of a transaction in a PostgreSQL database; results are those of `pg`. */
-export type PostgresWork = Pick<PostgresBranch, "query">;
-/** Work of a transaction in a MariaDB database; results are those of `mysql2/promise`. */
-export type MariaDbWork = Pick<MariaDbBranch, "query">;
+/**
+ * What the function of `Transactions.run` receives. Under each database's name it has a _handle_, which is the transaction
+ * object of that database's ORM. You can destructure all its members.
+ */
+export type DistributedTransaction<
+  Participants = unknown,
+  Names extends keyof Participants = OrmName<Participants>,
+> = TransactionCalls & {
+  readonly [Name in Names]: HandleOf<Participants[Name]>;
+};
+
+interface TransactionCalls {
+  /**
+   * The name of this attempt, for `Transactions.visible`. The name of the commit may differ, because it also says which
+   * database has decided.
+   */
+  readonly id: TxId;
+  /**
+   * The part of the transaction at the service of this name.
+   * @example
+   * await tx.http("mail").add({ to: "ann", order: 7 });
+   */
+  readonly http: (name: string) => HttpWork;
+  /**
+   * The part of the transaction in the key space of this name. It is either one of the cluster's own key spaces, or
+   * another cluster's that is registered as a participant.
+   * @example
+   * const keys = tx.keyspace("etcd");
+   */
+  readonly keyspace: (name: string) => KeyspaceWork;
+  /**
+   * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
+   * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
+   * error does not make `run` reject; it goes to the `logger`. A rollback to an earlier savepoint drops the hook.
+   * @throws QuorateError `refused` if the transaction's work has ended
+   * @example
+   * tx.afterCommit(() => cache.delete("orders"));
+   */
+  readonly afterCommit: (hook: () => unknown) => void;
+}
 
 export interface HttpWork {
   /**
@@ -46,148 +81,295 @@ interface Naming {
   readonly decider: string | undefined;
 }
 
+/** What all attempts of a run are to do. @internal */
+export interface Job<T> {
+  /** The `Transactions` object. Only its own nested runs join this one. */
+  readonly owner: object;
+  /** The run of another `Transactions` object within which this one was started. */
+  readonly outer: Scope | undefined;
+  readonly work: (tx: DistributedTransaction) => PromiseLike<T>;
+  /** The ORMs to enlist, sorted by name. Runs that took their connections in different orders could deadlock. */
+  readonly orms: readonly {
+    readonly name: string;
+    readonly adapter: Adapter<unknown, unknown>;
+    readonly options: unknown;
+  }[];
+  readonly isStrict: boolean;
+}
+
+/** @internal */
 export interface AttemptOptions {
-  /**
-   * Chooses the transaction's name and its deciding database. It is called once, with the participant of the first
-   * branch.
-   */
-  readonly name: (first: string | undefined) => Naming;
+  /** Chooses the transaction's name and its deciding database. It is called once, with the databases that the run uses. */
+  readonly name: (databases: readonly string[]) => Naming;
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly readKeys: ReadKeys;
-  /** The isolation levels that earlier attempts have found to be necessary, by participant. */
-  readonly levels: Map<string, Level>;
   readonly contender: Contender;
-  /** Stops waiting for the work, and fails the attempt. */
+  /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
 }
 
-/** What the function of `Transactions.run` receives. It reaches the participants within the transaction. */
-export class DistributedTransaction {
-  private readonly name: AttemptOptions["name"];
-  private naming: Naming | undefined;
-  private readonly participants: Connections;
-  /** @internal */
+/**
+ * How long an attempt that gives way in a deadlock lets its statement run. The statement only waits for a lock, which the
+ * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation costs two new connections.
+ */
+const YIELD_MS = 1000;
+
+/** @internal */
+export class Transaction<T = unknown> {
+  readonly job: Job<T>;
   readonly limits: BranchLimits;
-  private readonly readKeys: ReadKeys;
-  /** @internal */
   readonly waits: Waits;
-  /** @internal */
-  readonly levels: Map<string, Level>;
-  /**
-   * The transaction's branches by participant name.
-   * @internal
-   */
+  readonly hooks: Hooks = new Hooks();
+  readonly interrupt: AttemptOptions["interrupt"];
+  readonly enlistments: Enlistment[] = [];
+  /** The transaction's branches by participant name. */
   readonly branches: Map<string, Promise<Branch>> = new Map();
-  /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
-  private readonly spaces = new Map<string, KeyspaceWork>();
-  private readonly remoteSpaces = new Map<string, KeyspaceWork>();
-  /** The participant names that the application's work has used although they were not registered. */
-  private missing: readonly string[] = [];
-  /** @internal */
+  /** Resolves when the application's function has returned, which lets the ORMs commit. */
+  readonly worked: Deferred = deferred();
+  /** Resolves when all databases have committed, which answers the ORMs' `COMMIT`. */
+  readonly decided: Deferred = deferred();
+  /** What the application's function receives. */
+  handles: DistributedTransaction | undefined;
+  /** The participant names that the attempt has used although they were not registered. */
+  missing: readonly string[] = [];
+  hasReturned = false;
+  /** Whether all further work is refused. */
   isClosed = false;
-  /** The databases that the work has used. */
-  private readonly databases = new Map<string, SharedBranch>();
-  /**
-   * The number of statements that the work has finished in all databases.
-   * @internal
-   */
-  statements = 0;
+  hasAborted = false;
+  hasCommitted = false;
+  /** The first error of the application's function or of an ORM, which must reach the caller as it is. */
+  thrown: unknown;
   /**
    * The first participant that has raised a temporary error, such as a conflict or a lost connection. A retry may then
    * succeed, even if the application caught that error and threw a different one.
-   * @internal
    */
   failedAt: string | undefined;
-  private readonly idle = new Map<object, unknown[]>();
-  private hasReturned = false;
-  /**
-   * The functions to call after the commit, in order.
-   * @internal
-   */
-  readonly hooks: Hook[] = [];
-  /**
-   * Number of nested calls of `run` that are in progress.
-   * @internal
-   */
+  /** Number of nested calls of `run` that are in progress. */
   joinedRuns = 0;
   /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
   private joinedFailure: { readonly cause: unknown } | undefined;
-  private readonly interrupt: AttemptOptions["interrupt"];
+  private readonly name: AttemptOptions["name"];
+  private naming: Naming | undefined;
+  private readonly participants: Connections;
+  private readonly readKeys: ReadKeys;
+  /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
+  private readonly spaces = new Map<string, KeyspaceWork>();
+  private readonly remoteSpaces = new Map<string, KeyspaceWork>();
+  private onAllVotes: (() => void) | undefined;
 
-  /** @internal */
-  constructor({ name, participants, limits, readKeys, levels, contender, interrupt }: AttemptOptions) {
+  constructor(job: Job<T>, { name, participants, limits, readKeys, contender, interrupt }: AttemptOptions) {
+    this.job = job;
     this.name = name;
     this.participants = participants;
     this.limits = limits;
     this.readKeys = readKeys;
-    this.levels = levels;
     this.interrupt = interrupt;
-    this.waits = new Waits(contender, interrupt);
+    this.waits = new Waits(contender, job.orms.length, interrupt);
   }
 
-  /**
-   * The name of this attempt, for `Transactions.visible`. The name of the commit may differ, because it also says which
-   * database has decided.
-   * @example
-   * await boss.send("invoice", { order: 7, tx: tx.id });
-   */
   get id(): TxId {
-    return (this.naming ??= this.name(undefined)).id;
+    return this.named.id;
   }
 
-  /**
-   * The database that stores the commit decision if there are several participants, or undefined if the cluster's
-   * ledger does.
-   * @internal
-   */
+  /** The database that stores the commit decision if there are several participants, or undefined if the cluster does. */
   get decider(): string | undefined {
-    return (this.naming ??= this.name(undefined)).decider;
+    return this.named.decider;
+  }
+
+  /** Returns the name under which a participant knows the transaction. */
+  idAt(participant: string): TxId {
+    return nameAt(participant, this.id, this.decider);
+  }
+
+  /** Names of the participants in which this transaction has a branch. */
+  get names(): readonly string[] {
+    return [...this.branches.keys()];
+  }
+
+  /** The participants to blame for a timeout: one that has not begun, those with a running query, or else all. */
+  get awaited(): readonly string[] {
+    const { enlistments, job } = this;
+    const opening = job.orms[enlistments.length] ?? enlistments.find(({ state }) => state === "opening");
+    const running = opening ? [opening] : enlistments.filter(({ branch }) => branch?.link.isBusy);
+    return running.length > 0 ? running.map(({ name }) => name) : this.names;
+  }
+
+  /** Whether the transaction has read or written any key in a key space. */
+  get hasKeys(): boolean {
+    if (this.spaces.size + this.remoteSpaces.size === 0) return false;
+    return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
+  }
+
+  /** Whether the work used a name that is neither a registered participant nor one of `keyspaces`. */
+  hasUnknownName(keyspaces: readonly string[]): boolean {
+    return this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name));
+  }
+
+  /** Whether a name that was unknown when the work used it has been registered since. */
+  get isOutdated(): boolean {
+    const { missing, participants, spaces } = this;
+    return (
+      missing.some((name) => participants.has(name)) || [...spaces.keys()].some((name) => participants.isKeyspace(name))
+    );
+  }
+
+  /** Encodes the work in this cluster's key spaces for the commit request. */
+  keyWork(): Readonly<Record<string, KeyWorkRequest>> {
+    const works: [string, KeyWorkRequest][] = [];
+    for (const [name, work] of this.spaces) if (!work.isEmpty) works.push([name, work.request]);
+    return Object.fromEntries(works);
   }
 
   /**
-   * The part of the transaction in a PostgreSQL database of this name.
-   * @example
-   * const { rows } = await tx.postgres("shop").query("SELECT * FROM orders WHERE id = $1 FOR UPDATE", [7]);
+   * Opens the ORMs' transactions, calls the application's function, and resolves to its result when all ORMs have sent their
+   * `COMMIT`. Once an ORM has been called, failures go to `interrupt`.
    */
-  postgres(name: string): PostgresWork {
-    return bareWork("pgPool", async (sql, values) => {
-      const { text, values: own } = typeof sql === "string" ? { text: sql, values } : sql;
-      const shared = this.sharedBranch(name, "postgres");
-      return await shared.direct(text, values ?? own, (branch: PostgresBranch) => branch.query(sql, values));
+  async perform(): Promise<T> {
+    for (const { name, adapter } of this.job.orms) {
+      const database = await this.participant(name, "postgres", "mariadb");
+      try {
+        this.enlistments.push(new Enlistment(this, database, adapter, await adapter.lender()));
+      } catch (error) {
+        throw (this.thrown = error);
+      }
+    }
+    this.checkOpen();
+    const handles: DistributedTransaction = (this.handles = {
+      id: this.id,
+      http: (name) => ({ add: async (work) => (await this.branch(name, "http")).add(work) }),
+      keyspace: (name) => this.keyspace(name),
+      afterCommit: (hook) => this.afterCommit(hook),
     });
+    const value = await new Promise<T>((resolve) => this.open(0, handles, resolve));
+    this.hooks.check();
+    this.checkJoinedRuns();
+    return value;
+  }
+
+  afterCommit(hook: () => unknown): void {
+    if (typeof hook !== "function") throw new TypeError("afterCommit needs a function");
+    if (this.isClosed) throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
+    this.hooks.calls.push(hook);
+  }
+
+  onVote(): void {
+    if (this.enlistments.every(({ state }) => state === "voted")) this.onAllVotes?.();
+  }
+
+  /** Takes an error of the application's function, or of an ORM's transaction function. */
+  onThrown(error: unknown): void {
+    // After the commit, the error comes from one of the ORM's hooks, and is logged like that of our own.
+    if (this.hasCommitted) this.hooks.calls.push(() => Promise.reject(error));
+    if (this.isClosed) return;
+    this.thrown ??= error;
+    this.interrupt(error);
+  }
+
+  /** Notes that a nested call of `run` has failed. */
+  failJoinedRun(cause: unknown, isRunning: boolean): void {
+    this.joinedFailure ??= { cause };
+    // After a timeout or a cancellation the nested work is still running, and only the end of the attempt stops it.
+    if (isRunning) this.interrupt(cause);
   }
 
   /**
-   * The part of the transaction in a MariaDB or MySQL database of this name.
-   * @example
-   * await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
+   * Notes an error that a participant has raised, so that the run is retried if it is temporary. A statement that gave up
+   * on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
    */
-  mariadb(name: string): MariaDbWork {
-    return bareWork("mysqlPool", async (sql, values) => {
-      const text = typeof sql === "string" ? sql : sql.sql;
-      return await this.sharedBranch(name, "mariadb").direct(text, [], (branch: MariaDbBranch) =>
-        branch.query(sql, values),
+  noteFailure(name: string, error: unknown, waitedMs: number): void {
+    if (isTemporary(error) && (!isLockRefusal(error) || waitedMs >= this.limits.lockMs - 1)) this.failedAt ??= name;
+  }
+
+  checkOpen(): void {
+    if (this.isClosed) throw ended();
+  }
+
+  /** Ends the work phase, and begins the branches in remote key spaces. */
+  endWork(): void {
+    this.close();
+    for (const [name, work] of this.remoteSpaces) {
+      if (!work.isEmpty) this.branches.set(name, this.beginRemote(name, work.request));
+    }
+  }
+
+  /** Refuses all further work, and makes the ORMs roll back, even if the application's function is still running. */
+  abort(error: unknown): void {
+    this.hasAborted = true;
+    this.close();
+    for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.patienceMs = YIELD_MS;
+    this.worked.reject(error);
+  }
+
+  /**
+   * Tells the ORMs the outcome, once all branches have ended. Resolves when they have run their hooks and released their
+   * connections. An ORM that is still waiting for its pool is left behind, and will roll back by itself.
+   */
+  finish(hasCommitted: boolean): Promise<unknown> {
+    this.hasCommitted = hasCommitted;
+    this.hasAborted = !hasCommitted;
+    if (hasCommitted) this.decided.resolve();
+    else
+      this.decided.reject(
+        new QuorateError("aborted", "the commit has not succeeded: see the result of run()", "unknown"),
       );
+    return Promise.all(this.enlistments.map(({ branch, ended }) => Promise.resolve(branch && ended)));
+  }
+
+  /** Returns the transaction's branch at a participant of this type. The first call begins it, unless an ORM has. */
+  async branch<Of extends Type>(name: string, type: Of): Promise<BranchOf<Of>> {
+    this.checkOpen();
+    const known = this.branches.get(name) ?? this.begin(name, type);
+    this.branches.set(name, known);
+    const branch = await known;
+    if (this.job.orms.some((each) => each.name === name)) await this.participant(name, type);
+    // The cast is safe, because the participant's type has been checked.
+    return branch as BranchOf<Of>;
+  }
+
+  /** Begins a branch without an ORM. If `types` are given, the participant must have one of them. */
+  begin(name: string, ...types: readonly Type[]): Promise<Branch> {
+    const begun = this.participant(name, ...types).then<Branch>((each) => each.begin(this.idAt(name), this.limits));
+    return this.noted(name, begun);
+  }
+
+  private get named(): Naming {
+    return (this.naming ??= this.name(this.job.orms.map(({ name }) => name)));
+  }
+
+  /** Opens each ORM's transaction within the one before, so that the function runs in the async contexts of them all. */
+  private open(index: number, handles: DistributedTransaction, resolve: (value: T) => void): void {
+    const enlistment = this.enlistments[index];
+    if (enlistment === undefined) return void scopes.run({ tx: this }, () => this.work(handles, resolve));
+    enlistment.open(this.job.orms[index]!.options, (handle) => {
+      Reflect.set(handles, enlistment.name, handle);
+      this.open(index + 1, handles, resolve);
     });
   }
 
-  /**
-   * The part of the transaction at the service of this name.
-   * @example
-   * await tx.http("mail").add({ to: "ann", order: 7 });
-   */
-  http(name: string): HttpWork {
-    return { add: async (work) => (await this.branch(name, "http")).add(work) };
+  private async work(handles: DistributedTransaction, resolve: (value: T) => void): Promise<void> {
+    try {
+      const value = await this.job.work(handles);
+      this.checkJoinedRuns();
+      this.hasReturned = true;
+      this.onAllVotes = () => resolve(value);
+      this.worked.resolve();
+      // A run without databases has no votes to wait for.
+      this.onVote();
+    } catch (error) {
+      this.onThrown(error);
+    }
   }
 
-  /**
-   * The part of the transaction in the key space of this name. It is either one of the cluster's own key spaces, or
-   * another cluster's that is registered as a participant.
-   * @example
-   * const keys = tx.keyspace("etcd");
-   */
-  keyspace(name: string): KeyspaceWork {
+  private checkJoinedRuns(): void {
+    if (this.joinedRuns > 0) throw new QuorateError("aborted", "nothing was committed: await each nested run");
+    if (this.joinedFailure === undefined) return;
+    const reason =
+      "nothing was committed: a nested run has failed, and its error was caught; if the outer run should go on without it, use a savepoint or transactions.outside()";
+    throw new QuorateError("aborted", reason, "never", this.joinedFailure);
+  }
+
+  private keyspace(name: string): KeyspaceWork {
     const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;
     const work = new KeyspaceWork((range, signal) => this.noted(name, this.readKeys(name, range, signal)));
@@ -196,207 +378,11 @@ export class DistributedTransaction {
     return work;
   }
 
-  /**
-   * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
-   * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
-   * error does not make `run` reject; it goes to the `logger`. A hook that is registered within a transaction of your ORM is
-   * dropped if that transaction rolls back.
-   * @throws QuorateError `refused` if the transaction's work has ended
-   * @example
-   * tx.afterCommit(() => cache.delete("orders"));
-   */
-  afterCommit(hook: () => unknown): void {
-    this.addHook(hook, true);
-  }
-
-  /** @internal */
-  addHook(call: () => unknown, isRevocable: boolean): void {
-    if (typeof call !== "function") throw new TypeError("afterCommit needs a function");
-    if (!this.isWorking) {
-      throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
-    }
-    this.hooks.push({ call, isRevocable });
-  }
-
-  /**
-   * Names of the participants in which this transaction has a branch.
-   * @internal
-   */
-  get names(): readonly string[] {
-    return [...this.branches.keys()];
-  }
-
-  /**
-   * The participants to blame for a timeout: those with a running query, or else all that have a branch.
-   * @internal
-   */
-  get awaited(): readonly string[] {
-    const running = [...this.databases].flatMap(([name, { isRunning }]) => (isRunning ? name : []));
-    return running.length > 0 ? running : this.names;
-  }
-
-  /**
-   * Whether the transaction has read or written any key in a key space.
-   * @internal
-   */
-  get hasKeys(): boolean {
-    if (this.spaces.size + this.remoteSpaces.size === 0) return false;
-    return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
-  }
-
-  /**
-   * Whether the work used a name that is neither a registered participant nor one of `keyspaces`.
-   * @internal
-   */
-  hasUnknownName(keyspaces: readonly string[]): boolean {
-    return this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name));
-  }
-
-  /**
-   * Whether a name that was unknown when the work used it has been registered since.
-   * @internal
-   */
-  get isOutdated(): boolean {
-    const { missing, participants, spaces } = this;
-    return (
-      missing.some((name) => participants.has(name)) || [...spaces.keys()].some((name) => participants.isKeyspace(name))
-    );
-  }
-
-  /**
-   * Encodes the work in this cluster's key spaces for the commit request.
-   * @internal
-   */
-  keyWork(): Readonly<Record<string, KeyWorkRequest>> {
-    const works: [string, KeyWorkRequest][] = [];
-    for (const [name, work] of this.spaces) if (!work.isEmpty) works.push([name, work.request]);
-    return Object.fromEntries(works);
-  }
-
-  /**
-   * Whether the application's work may still send queries. The pools check this.
-   * @internal
-   */
-  get isWorking(): boolean {
-    return !this.hasReturned && !this.isClosed;
-  }
-
-  /**
-   * Calls the application's work and awaits its result. The result may be an ORM's query, which starts only when it is
-   * awaited. So the `await` must happen here, where the query still belongs to this transaction.
-   * @internal
-   */
-  async perform<T>(work: (tx: DistributedTransaction) => Promise<T>): Promise<T> {
-    const value = await work(this);
-    this.hasReturned = true;
-    for (const database of this.databases.values()) {
-      if (database.isRunning) await database.drain();
-      database.checkEnded();
-    }
-    if (this.joinedFailure !== undefined) {
-      const reason =
-        "nothing was committed: a nested run has failed, and its error was caught; if the outer run should go on without it, use a transaction of your ORM or transactions.outside()";
-      throw new QuorateError("aborted", reason, "never", this.joinedFailure);
-    }
-    if (this.joinedRuns === 0) return value;
-    throw new QuorateError("aborted", "nothing was committed: await each nested run");
-  }
-
-  /**
-   * Whether the run has `isolation: "serializable"`.
-   * @internal
-   */
-  get isSerializable(): boolean {
-    return this.limits.level !== undefined;
-  }
-
-  /**
-   * Notes that a nested call of `run` has failed.
-   * @internal
-   */
-  failJoinedRun(cause: unknown, isRunning: boolean): void {
-    this.joinedFailure ??= { cause };
-    // After a timeout or a cancellation the nested work is still running, and only the end of the attempt stops it.
-    if (isRunning) this.interrupt(cause);
-  }
-
-  /**
-   * Cancels the statements that are running, so that the rollback need not wait for them.
-   * @internal
-   */
-  cancelQueries(): void {
-    for (const database of this.databases.values()) database.cancel().catch(() => {});
-  }
-
-  /**
-   * Returns the object through which the application's connections share this transaction's branch in a database.
-   * @internal
-   */
-  sharedBranch(name: string, type: DatabaseType): SharedBranch {
-    const known = this.databases.get(name) ?? new SharedBranch(this, name, type);
-    if (known.type !== type) throw wrongType(name, known.type, type);
-    this.databases.set(name, known);
-    return known;
-  }
-
-  /**
-   * Returns the virtual connections of a pool that this transaction has released. Their settings still hold, and the pool's
-   * hooks need not run again. A `WeakMap` in the pool would keep each transaction alive until a full garbage collection.
-   * @internal
-   */
-  idleIn<Connection>(pool: object): Connection[] {
-    if (!this.idle.has(pool)) this.idle.set(pool, []);
-    // The cast is safe because each pool has connections of one type.
-    return this.idle.get(pool) as Connection[];
-  }
-
-  /**
-   * Notes an error that a participant has raised, so that the run is retried if it is temporary. A statement that gave up
-   * on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
-   * @internal
-   */
-  noteFailure(name: string, error: unknown, waitedMs: number): void {
-    if (isTemporary(error) && (!isLockRefusal(error) || waitedMs >= this.limits.lockMs - 1)) this.failedAt ??= name;
-  }
-
-  /** @internal */
-  checkOpen(): void {
-    if (this.isClosed) throw ended();
-  }
-
-  /**
-   * Ends the work phase, and begins the branches in remote key spaces.
-   * @internal
-   */
-  endWork(): void {
-    this.close();
-    for (const [name, work] of this.remoteSpaces) {
-      if (!work.isEmpty) this.branches.set(name, this.beginRemote(name, work.request));
-    }
-  }
-
-  /**
-   * Rejects all further work in this transaction.
-   * @internal
-   */
-  close(): void {
+  private close(): void {
     this.isClosed = true;
     this.waits.stop();
-    for (const database of this.databases.values()) database.close();
     for (const work of this.spaces.values()) work.close();
     for (const work of this.remoteSpaces.values()) work.close();
-  }
-
-  /**
-   * Returns the transaction's branch at a participant. The first call begins the branch.
-   * @internal
-   */
-  branch<T extends OpenParticipant["type"]>(name: string, type?: T): Promise<BranchOf<T>> {
-    if (this.isClosed) return Promise.reject(ended());
-    const known = this.branches.get(name) ?? this.begin(name, type);
-    this.branches.set(name, known);
-    // The cast is safe, because `begin` has checked the participant's type.
-    return known as Promise<BranchOf<T>>;
   }
 
   private async beginRemote(name: string, work: KeyWorkRequest): Promise<Branch> {
@@ -406,43 +392,40 @@ export class DistributedTransaction {
     return branch;
   }
 
-  /**
-   * Begins a branch at a participant. If `type` is given, the participant must be of that type.
-   * @internal
-   */
-  async begin(name: string, type?: OpenParticipant["type"]): Promise<Branch> {
-    try {
-      return await this.beginAt(await this.participants.get(name), name, type);
-    } catch (error) {
-      this.noteFailure(name, error, 0);
-      throw error;
-    }
-  }
-
-  private beginAt(
-    participant: OpenParticipant | undefined,
+  private async participant<Of extends Type>(
     name: string,
-    type?: OpenParticipant["type"],
-  ): Promise<Branch> {
+    ...types: readonly Of[]
+  ): Promise<Extract<OpenParticipant, { type: Of }>> {
+    const participant = await this.participants.get(name);
     if (participant === undefined) {
       this.missing = [...this.missing, name];
       throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
     }
-    if (type !== undefined && participant.type !== type) throw wrongType(name, participant.type, type);
-    const { id, decider } = (this.naming ??= this.name(name));
-    const begun = participant.begin(nameAt(name, id, decider), this.limits);
-    const isDatabase = participant.type === "postgres" || participant.type === "mariadb";
-    return isDatabase ? this.waits.connection(name, begun) : begun;
+    if (types.length > 0 && !types.some((type) => type === participant.type)) {
+      throw new ParticipantError(name, `it is of type ${participant.type}, not ${types.join(" or ")}`);
+    }
+    // The cast is safe because of the check above.
+    return participant as Extract<OpenParticipant, { type: Of }>;
   }
 
-  private noted<T>(name: string, call: Promise<T>): Promise<T> {
+  private noted<Result>(name: string, call: Promise<Result>): Promise<Result> {
     call.catch((error: unknown) => this.noteFailure(name, error, 0));
     return call;
   }
 }
 
-function wrongType(name: string, actual: string, used: string): Error {
-  return new ParticipantError(name, `it is of type ${actual}, not ${used}: use tx.${actual}`);
+interface Deferred {
+  readonly promise: Promise<void>;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Returns a promise with the functions that settle it. Its rejection need not be handled. */
+function deferred(): Deferred {
+  let [resolve, reject]: [Deferred["resolve"]?, Deferred["reject"]?] = [];
+  const promise = new Promise<void>((...functions) => ([resolve, reject] = functions));
+  promise.catch(() => {});
+  return { promise, resolve: resolve!, reject: reject! };
 }
 
 /** @param deadlineMs - Milliseconds since 1970. */

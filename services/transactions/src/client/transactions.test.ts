@@ -194,8 +194,6 @@ test("a misspelled option, or one of another type, is refused before the work", 
 test("the error names a participant that is not registered", async () => {
   const work = transactions.run((tx) => tx.http("carol").add(1));
   await assert.rejects(work, /there is no participant carol/);
-  const wrong = transactions.run(async (tx) => void (await tx.postgres("alice").query("SELECT 1")));
-  await assert.rejects(wrong, /alice: it is of type http, not postgres: use tx.http/);
   assert.ok(new TransactionAborted("x", "conflict", "y").isTemporary);
 });
 

@@ -3,8 +3,6 @@
  * databases decides the commit.
  */
 
-import { AsyncLocalStorage } from "node:async_hooks";
-
 import {
   atMost,
   type CallOptions,
@@ -23,6 +21,8 @@ import { DATABASE_LEDGERS, isOfLedger, parseTxId } from "@quorate/commit/ledger"
 import { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
+import type { Adapter, OrmName } from "../enlist/orm.ts";
+import { scopes } from "../enlist/pools.ts";
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
 import { Roster } from "../roster.ts";
@@ -31,24 +31,37 @@ import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
 import { joinRun } from "./joined-run.ts";
-import { checkRun, type Committed, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
+import { checkRun, type Committed, type OrmOptions, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
 import { prometheusText, type TransactionStats } from "./stats.ts";
 import { Stop } from "./stop.ts";
-import type { DistributedTransaction } from "./transaction.ts";
+import type { DistributedTransaction, Job, Transaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
-export interface TransactionsOptions {
+type Addresses = Readonly<Record<string, string | ParticipantAddress | undefined>>;
+type Work<Participants, Names extends keyof Participants, T> = (
+  tx: NoInfer<DistributedTransaction<Participants, Names>>,
+) => PromiseLike<T>;
+
+export interface TransactionsOptions<Participants extends Addresses = Addresses> {
   /**
-   * The databases and services by name, each a URL such as `postgres://app:secret@db1/shop` or `mysql://…`. With a
-   * cluster, operators may leave out those that are registered there.
+   * The databases and services by name. A database is `{ url, orm }`, and a service is a URL. With a cluster, operators may
+   * leave out the services that are registered there.
    */
-  readonly participants?: Readonly<Record<string, string | ParticipantAddress | undefined>>;
+  readonly participants?: Participants;
+  /**
+   * Fails a run whose function sends a query through an enlisted ORM or pool itself, and not through its handle. Such a
+   * write would commit alone. Reads are refused too, so this suits tests. Default false.
+   */
+  readonly strict?: boolean | undefined;
   /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
   readonly endpoints?: readonly string[] | undefined;
   /** Certificates, if the nodes at `endpoints` use TLS. A database's TLS settings belong in its URL. */
   readonly tls?: ClientTls | undefined;
-  /** Maximum number of connections to each database, not counting two for recovery. Default 20. */
+  /**
+   * Maximum number of Quorate's own connections to each participant, not counting two for recovery. In a database they look up
+   * keys and outcomes, while your transactions use your own pool. Default 20.
+   */
   readonly connections?: number | undefined;
   /**
    * Receives what recovery does and what goes wrong after a commit, such as the error of an `afterCommit` hook. By
@@ -59,6 +72,7 @@ export interface TransactionsOptions {
 
 const OPTIONS: OptionNames<TransactionsOptions> = {
   participants: true,
+  strict: true,
   endpoints: true,
   tls: true,
   connections: true,
@@ -66,7 +80,7 @@ const OPTIONS: OptionNames<TransactionsOptions> = {
 };
 
 /** Runs transactions that commit in all of their participants or in none. */
-export class Transactions {
+export class Transactions<Participants extends Addresses = Addresses> {
   private readonly addresses: ReadonlyMap<string, Candidate>;
   private readonly withCluster: WithCluster | undefined;
   /**
@@ -74,7 +88,8 @@ export class Transactions {
    * recovers earlier transactions that ran without the cluster.
    */
   private readonly withoutCluster: WithoutCluster;
-  private readonly running = new AsyncLocalStorage<DistributedTransaction | undefined>();
+  private readonly adapters = new Map<string, Adapter<unknown, unknown>>();
+  private readonly isStrict: boolean;
   /** The calls in progress, which `close` waits for, each with the object that stops it. */
   private readonly calls = new Roster<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
   private readonly timers = new ExpiringTimers();
@@ -87,17 +102,23 @@ export class Transactions {
    * @throws TypeError or RangeError for an invalid option, name or address, or with neither a database nor `endpoints`
    * @example
    * const transactions = new Transactions({
-   *   participants: { shop: "postgres://app:secret@db1/shop", stock: "mysql://app:secret@db2/stock" },
+   *   participants: { shop: { url: SHOP_URL, orm: fromDrizzle(db) }, stock: { url: STOCK_URL, orm: fromKnex(knex) } },
    * });
    */
-  constructor(options: TransactionsOptions) {
+  constructor(options: TransactionsOptions<Participants>) {
     checkOptions(options);
-    const { participants = {}, endpoints, tls, connections = 20, logger = consoleLog } = options;
+    const { participants = {}, endpoints, tls, connections = 20, logger = consoleLog }: TransactionsOptions = options;
     const own = candidatesOf(participants);
     if (endpoints === undefined && !own.some(({ type }) => type === "postgres" || type === "mariadb")) {
       throw new TypeError("without endpoints, participants must include a database, which stores the commit decisions");
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));
+    for (const [name, address] of Object.entries(participants)) {
+      // The cast is safe because the types of `run` let only this ORM's options reach it.
+      if (typeof address === "object" && address.orm)
+        this.adapters.set(name, address.orm.adapter as Adapter<unknown, unknown>);
+    }
+    this.isStrict = options.strict ?? false;
     this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
     this.withoutCluster = new WithoutCluster(own, connections, logger);
     const counts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
@@ -105,35 +126,17 @@ export class Transactions {
   }
 
   /**
-   * The transaction within whose `work` function the calling code runs, even if that transaction has ended. It is
-   * undefined outside {@link run}.
-   * @example
-   * await transactions.current?.postgres("shop").query("INSERT INTO audit VALUES ('order')");
-   */
-  get current(): DistributedTransaction | undefined {
-    return this.running.getStore();
-  }
-
-  /**
-   * Calls `work` outside the {@link current} transaction: its queries through pools commit alone, and may outlast the run.
+   * Calls `work` as if there were no run around it. A `run` in it is a separate transaction, and `strict` allows its queries.
    * @throws the error of `work`. Its queries that have succeeded stay committed.
    * @example
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
    */
   outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
-    return this.leave(async () => work());
+    return scopes.run(undefined, async () => work());
   }
 
   /**
-   * Calls `work` outside the current transaction, like {@link outside}, but does not wrap its result in a promise.
-   * @internal
-   */
-  leave<T>(work: () => T): T {
-    return this.running.run(undefined, work);
-  }
-
-  /**
-   * Calls `hook` after the {@link current} transaction has committed, as `tx.afterCommit` does. Outside {@link run} there
+   * Calls `hook` after the surrounding run has committed, as `tx.afterCommit` does. Outside {@link run} there
    * is no commit to wait for, so it calls `hook` at once and awaits it.
    * @throws QuorateError `refused` if the current transaction has ended, or outside `run` the error of `hook`
    * @example
@@ -146,15 +149,8 @@ export class Transactions {
   }
 
   /**
-   * The address that `participants` has for a name.
-   * @internal
-   */
-  addressOf(name: string): Candidate | undefined {
-    return this.addresses.get(name);
-  }
-
-  /**
-   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a participant's conflict or lost connection
+   * Opens a transaction of your ORM in each database, calls `work` with their handles, and commits all of them or none. A query
+   * that does not use a handle is no part of the transaction. After a participant's conflict or lost connection,
    * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction,
    * and commits with it. If it fails, the outer run cannot commit either.
    *
@@ -164,43 +160,42 @@ export class Transactions {
    *   committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`, or
    *   `unavailable` after `timeoutMs`.
    * @example
-   * await transactions.run(async (tx) => {
-   *   await tx.postgres("shop").query("INSERT INTO orders VALUES ($1)", ["lamp"]);
-   *   await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
+   * await transactions.run(async ({ shop, stock }) => {
+   *   await shop.insert(orders).values({ item: "lamp" });
+   *   await stock("items").where({ name: "lamp" }).decrement("amount");
    * });
    */
-  run<T>(
-    work: (tx: DistributedTransaction) => Promise<T>,
-    options?: TransactionRunOptions & { readonly key?: undefined },
+  run<T, Names extends OrmName<Participants> = OrmName<Participants>>(
+    work: Work<Participants, Names, T>,
+    options?: TransactionRunOptions & OrmOptions<Participants, Names> & { readonly key?: undefined },
   ): Promise<T>;
   /**
    * Runs `work` with an idempotency key.
    * @returns The result of `work`, or undefined if an earlier run with the same `key` has committed.
    * @throws the same errors as without a key. After `OutcomeUnknown` it is safe to repeat the call.
    * @example
-   * await transactions.run(() => placeOrder(order), { key: `order ${order.id}` });
+   * await transactions.run((tx) => placeOrder(tx, order), { key: `order ${order.id}` });
    */
-  run<T>(work: (tx: DistributedTransaction) => Promise<T>, options?: TransactionRunOptions): Promise<T | undefined>;
-  async run<T>(
-    work: (tx: DistributedTransaction) => Promise<T>,
-    options: TransactionRunOptions = {},
-  ): Promise<T | undefined> {
-    const outer = this.current;
-    if (outer === undefined) return (await this.start(work, options)).value;
+  run<T, Names extends OrmName<Participants> = OrmName<Participants>>(
+    work: Work<Participants, Names, T>,
+    options?: TransactionRunOptions & OrmOptions<Participants, Names>,
+  ): Promise<T | undefined>;
+  async run<T>(work: (tx: never) => PromiseLike<T>, options: object = {}): Promise<T | undefined> {
+    const [job, outer] = [this.jobOf(work, options), this.current];
     // A nested call is accepted even during `close`, which waits for the outer run.
-    checkRun(work, options);
-    return joinRun(outer, work, options);
+    return outer === undefined ? (await this.start(job, options)).value : joinRun(outer, job, options);
   }
 
   /**
    * Performs an outermost {@link run}, and resolves to all that is known about its commit.
    * @internal
    */
-  async commit<T>(
-    work: (tx: DistributedTransaction) => Promise<T>,
-    options: TransactionRunOptions = {},
-  ): Promise<Committed<T>> {
-    return this.start(work, options);
+  commit<T, Names extends OrmName<Participants> = OrmName<Participants>>(
+    work: Work<Participants, Names, T>,
+    options?: TransactionRunOptions & OrmOptions<Participants, Names>,
+  ): Promise<Committed<T>>;
+  async commit<T>(work: (tx: never) => PromiseLike<T>, options: object = {}): Promise<Committed<T>> {
+    return this.start(this.jobOf(work, options), options);
   }
 
   /**
@@ -277,7 +272,7 @@ export class Transactions {
   }
 
   /**
-   * Refuses further calls, waits for the running ones, stops recovery and closes the connections.
+   * Refuses further calls, waits for the running ones, stops recovery and closes Quorate's own connections. Your pools stay open.
    * @param options - After `timeoutMs`, the remaining runs are rolled back and reject with QuorateError `closed`, or with
    *   `OutcomeUnknown` if their commit has been requested. Closing the connections may take another second. By default, `close`
    *   waits until each run has ended, which its own `timeoutMs` ensures.
@@ -295,16 +290,34 @@ export class Transactions {
     return this.close();
   }
 
-  private start<T>(
-    work: (tx: DistributedTransaction) => Promise<T>,
-    options: TransactionRunOptions,
-  ): Promise<Committed<T>> {
+  /** The attempt on whose behalf the calling code runs, even if it has ended. An ORM's after-commit hooks have none. */
+  private get current(): Transaction | undefined {
+    let scope = scopes.getStore();
+    while (scope !== undefined && scope.tx.job.owner !== this) scope = scope.tx.job.outer;
+    return scope?.enlistment && scope.tx.hasCommitted ? undefined : scope?.tx;
+  }
+
+  /** @throws TypeError or RangeError for an invalid argument of `run`, or QuorateError `cancelled` */
+  private jobOf<T>(work: (tx: never) => PromiseLike<T>, options: TransactionRunOptions & OrmOptions): Job<T> {
     checkRun(work, options);
+    const { using = [...this.adapters.keys()], with: given = {} } = options;
+    if (!Array.isArray(using)) throw new TypeError("using must be a list of the names of databases");
+    if (typeof given !== "object") throw new TypeError("with must be an object that has options for each database");
+    const own = new Map(Object.entries(given));
+    const orms = [...new Set<string>(using)].toSorted().map((name) => {
+      const adapter = this.adapters.get(name);
+      if (adapter === undefined) throw new TypeError(`using names ${name}, which is no participant with an orm`);
+      return { name, adapter, options: own.get(name) };
+    });
+    const unused = [...own.keys()].find((name) => !using.includes(name));
+    if (unused !== undefined) throw new TypeError(`with names ${unused}, which is no database that this run uses`);
+    // The cast is safe because the function gets a handle for each of these ORMs.
+    return { owner: this, outer: scopes.getStore(), work: work as Job<T>["work"], orms, isStrict: this.isStrict };
+  }
+
+  private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {
     const coordination = this.coordinationFor(options);
-    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
-    return this.whileOpen(options.signal, (stop) =>
-      new Run(asCurrent, options, stop, coordination, this.context).result(),
-    );
+    return this.whileOpen(options.signal, (stop) => new Run(job, options, stop, coordination, this.context).result());
   }
 
   private async shutDown(timeoutMs: number): Promise<void> {
@@ -371,11 +384,12 @@ function checkOptions(options: TransactionsOptions): void {
   checkOptionNames(options, OPTIONS);
   const { participants = {}, endpoints, tls, connections, logger } = options;
   if (Object.prototype.toString.call(participants) !== "[object Object]") {
-    throw new TypeError('participants must be an object, such as { shop: "postgres://app@db1/shop" }');
+    throw new TypeError("participants must be an object, such as { shop: { url, orm } }");
   }
   if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((each) => typeof each === "string"))) {
     throw new TypeError('endpoints must be a list of addresses, such as ["10.0.0.1:7500"]');
   }
+  if (typeof (options.strict ?? false) !== "boolean") throw new TypeError("strict must be true or false");
   checkTls(tls);
   if (tls !== undefined && endpoints === undefined) {
     throw new TypeError("tls is for the nodes at endpoints; a database's TLS settings belong in its URL");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { DatabaseBranch } from "../participants/database-branch.ts";
+import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { Contender, Contention } from "./contender.ts";
 import { Waits } from "./waits.ts";
 
@@ -9,16 +9,12 @@ function timers(): number {
   return process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
 }
 
-test("a statement that never ends leaves no timer behind once its attempt is over", async () => {
-  const waits = new Waits(new Contender(new Contention(), undefined), assert.fail);
-  const [orders, stock] = [{}, {}] as [DatabaseBranch, DatabaseBranch];
-  await waits.connection("orders", Promise.resolve(orders));
-  await waits.connection("stock", Promise.resolve(stock));
+test("a statement that never ends leaves no timer behind once its attempt is over", () => {
+  const waits = new Waits(new Contender(new Contention()), 2, assert.fail);
   const before = timers();
-  void waits.start("orders", orders);
+  waits.start({} as Database, {} as DatabaseBranch);
   assert.equal(timers(), before + 1);
 
   waits.stop();
-  void waits.start("stock", stock);
   assert.equal(timers(), before);
 });

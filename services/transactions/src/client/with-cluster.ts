@@ -16,7 +16,7 @@ import { explained, TransactionAborted } from "./aborted.ts";
 import { askDecider, type Begun, type Coordination, type Plan } from "./coordination.ts";
 import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
-import { newTxId, type DistributedTransaction } from "./transaction.ts";
+import { newTxId, type Transaction } from "./transaction.ts";
 
 /** The list of registered participants is requested again after this time. */
 const VIEW_MS = 30_000;
@@ -101,7 +101,7 @@ export class WithCluster implements Coordination {
     return this.requests.prepare(step);
   }
 
-  ledgerFor(tx: DistributedTransaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
+  ledgerFor(tx: Transaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
     return { commit: () => this.requestCommit(tx, plan), abort: (endMs) => this.ledger.abort(tx.id, endMs) };
   }
 
@@ -109,12 +109,7 @@ export class WithCluster implements Coordination {
    * Fetches the current list of participants. If the attempt used a participant that only the application knows,
    * registers it with the cluster.
    */
-  async refresh(
-    tx: DistributedTransaction,
-    error: unknown,
-    _: unknown,
-    { deadlineMs, stop: { signal } }: Plan,
-  ): Promise<boolean> {
+  async refresh(tx: Transaction, error: unknown, _: unknown, { deadlineMs, stop: { signal } }: Plan): Promise<boolean> {
     if (error instanceof TransactionAborted && error.reason !== "lost") this.known = undefined;
     if (!tx.hasUnknownName(this.keyspaces)) return false;
     const update = async (): Promise<void> => {
@@ -122,13 +117,13 @@ export class WithCluster implements Coordination {
       if (view !== undefined) this.adopt(view);
     };
     await update();
-    const missed = tx.names.flatMap((name) => (this.registered.has(name) ? [] : (this.own.get(name) ?? [])));
+    const missed = tx.missing.flatMap((name) => (this.registered.has(name) ? [] : (this.own.get(name) ?? [])));
     for (const candidate of missed) await this.register(candidate, deadlineMs, signal);
     if (missed.length > 0) await update();
     return tx.isOutdated;
   }
 
-  betterDecider(tx: DistributedTransaction, error: unknown, { key }: Plan): string | undefined {
+  betterDecider(tx: Transaction, error: unknown, { key }: Plan): string | undefined {
     return error instanceof CannotPrepare && key === "" && !tx.hasKeys ? error.participant : undefined;
   }
 
@@ -208,7 +203,7 @@ export class WithCluster implements Coordination {
     }
   }
 
-  private async requestCommit(tx: DistributedTransaction, { key, deadlineMs }: Plan): Promise<DecidedAnswer> {
+  private async requestCommit(tx: Transaction, { key, deadlineMs }: Plan): Promise<DecidedAnswer> {
     const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
     const { lostAnswers } = this.ledger;
     try {

@@ -9,7 +9,8 @@ import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { Administration } from "../administration.ts";
-import { addresses, administer, manager, query, urlOf } from "../participants/databases.fixture.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, manager, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { withPassword } from "../participants/participant.ts";
 import { collecting } from "../services.fixture.ts";
@@ -38,8 +39,8 @@ function counts(...urls: readonly string[]): Promise<readonly number[]> {
   return Promise.all(urls.map(async (url) => (await sql(url, "SELECT id FROM items")).length));
 }
 
-function open(t: TestContext, participants: Record<string, string>, options: TransactionsOptions = {}): Transactions {
-  const transactions = new Transactions({ ...options, participants });
+function open(t: TestContext, participants: Record<string, string>, options: TransactionsOptions = {}): PooledClient {
+  const transactions = new PooledClient(participants, options);
   t.after(() => transactions.close());
   return transactions;
 }
@@ -68,8 +69,7 @@ async function leave(isDecided: boolean, timeoutMs: number): Promise<string> {
     const participant = (await participants.get(name))!;
     assert.ok(participant.type === "postgres" || participant.type === "mariadb");
     const branch = await participant.begin(nameAt(name, id, "a"), { lockMs: 5000, idleMs: 10_000 });
-    const work: { query(text: string): Promise<unknown> } = branch;
-    await work.query(`INSERT INTO items VALUES (${++lastId}, 1)`);
+    await branch.write(`INSERT INTO items VALUES (${++lastId}, 1)`);
     if (name !== "a") await branch.prepare();
     else if (isDecided) await branch.commit(["b", "m"].map((other) => `${id}.${other}.a`));
     branch.abandon();
@@ -106,20 +106,19 @@ test("copies that start at once write atomically to MariaDB and a PostgreSQL wit
   await assert.rejects(open(t, { m: b, plain: a }).outcome(results[0]!.tx), /none of these databases/);
 });
 
-test("the deciding database is one that cannot prepare, else PostgreSQL, else the first one used", async (t) => {
+test("the deciding database is one that cannot prepare, else PostgreSQL, else the first one", async (t) => {
   const decider = async (participants: Record<string, string>, work: ReturnType<typeof insertInto>) => {
     const transactions = open(t, participants);
-    // On a busy machine the first run may begin before all databases are checked.
-    for (const name of Object.keys(participants).filter((each) => each !== "absent")) {
-      await transactions.run((tx) => query(tx, name, "SELECT 1"));
-    }
-    const { tx } = await transactions.commit(work);
+    const { tx } = await transactions.commit(work, {
+      using: Object.keys(participants).filter((name) => !["absent", "unused"].includes(name)),
+    });
     assert.equal(await transactions.outcome(tx), "committed");
     return [parseTxId(tx)!.decider, work.runs];
   };
   assert.deepEqual(await decider({ a, plain }, insertInto("a", "plain")), ["plain", 1]);
   assert.deepEqual(await decider({ m, a }, insertInto("m", "a")), ["a", 1]);
-  assert.deepEqual(await decider({ a, b }, insertInto("b", "a")), ["b", 1]);
+  assert.deepEqual(await decider({ b, a }, insertInto("a", "b")), ["b", 1]);
+  assert.deepEqual(await decider({ unused: plain, a, m }, insertInto("a", "m")), ["a", 1]);
   assert.deepEqual(await decider({ plain, m }, insertInto("m")), ["m", 1]);
   assert.deepEqual(await decider({ plain, a, m }, insertInto("a", "m")), ["plain", 1]);
   assert.deepEqual(await decider({ plain, plain2, m }, insertInto("m", "plain2")), ["plain2", 2]);
@@ -215,7 +214,7 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
 test("a cluster registers a PostgreSQL with default settings, and lets it decide", async (t) => {
   const warning = await manager.register({ name: "plain", type: "postgres", url: server.url }, server.password);
   assert.match(warning, /prepared transactions are off.*ALTER SYSTEM SET/);
-  const { tx } = await open(t, {}, { endpoints: [manager.endpoint] }).commit(insertInto("m", "plain"));
+  const { tx } = await open(t, { m, plain }, { endpoints: [manager.endpoint] }).commit(insertInto("m", "plain"));
   assert.deepEqual([parseTxId(tx)!.decider, await counts(m, plain)], ["plain", [1, 1]]);
   await until(async () => (await manager.server.unregister("plain")) === "");
 });

@@ -3,7 +3,7 @@
  * takes part in recovery.
  *
  * A branch's name includes the deciding database, and MariaDB needs that name before the first query. So the deciding
- * database is chosen when the first branch begins. If the choice turns out to be wrong, the work runs again with
+ * database is chosen before the first branch begins. If the choice turns out to be wrong, the work runs again with
  * another database.
  */
 
@@ -14,7 +14,7 @@ import type { Log } from "@quorate/net/log";
 
 import { type Connections, Directory } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
-import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { CannotPrepare } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers } from "../tasks.ts";
@@ -23,7 +23,7 @@ import { TransactionAborted } from "./aborted.ts";
 import { askDecider, type Begun, type Coordination, type Plan } from "./coordination.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
-import { newTxId, type DistributedTransaction } from "./transaction.ts";
+import { newTxId, type Transaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
@@ -116,26 +116,26 @@ export class WithoutCluster implements Coordination {
     return within(deadlineMs, checked).then(() => this.begun(plan));
   }
 
-  private begun({ deadlineMs, decidedBy }: Plan): Begun {
+  private begun({ deadlineMs, decidedBy, key }: Plan): Begun {
     const { directory } = this;
     const dueMs = Date.now() + deadlineMs - performance.now();
     return {
-      name: (first) => {
-        const decider = decidedBy ?? this.chooseDecider(first);
+      name: (used) => {
+        const decider = decidedBy ?? this.chooseDecider(key === "" ? used : [...used, this.keys.name]);
         return { id: newTxId(directory.known(decider)?.ledger ?? UNKNOWN, dueMs), decider };
       },
       readKeys: (name) => Promise.reject(needsCluster(name)),
     };
   }
 
-  afterWork(tx: DistributedTransaction, { key }: Plan): Promise<void> | undefined {
+  afterWork(tx: Transaction, { key }: Plan): Promise<void> | undefined {
     if (tx.hasKeys) throw needsCluster("a key space");
     if (key !== "") return this.keys.insert(tx, key, branchId(tx.id, tx.decider!)).then(() => this.checkDecider(tx));
     this.checkDecider(tx);
     return undefined;
   }
 
-  private checkDecider(tx: DistributedTransaction): void {
+  private checkDecider(tx: Transaction): void {
     const { id, decider = "" } = tx;
     // The transaction's name contains an id of the deciding database. It no longer matches if that database was
     // replaced during the attempt.
@@ -144,22 +144,19 @@ export class WithoutCluster implements Coordination {
     }
   }
 
-  ledgerFor(tx: DistributedTransaction): ReturnType<Coordination["ledgerFor"]> {
+  ledgerFor(tx: Transaction): ReturnType<Coordination["ledgerFor"]> {
     const ledgers = new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
     // Without a cluster, a database decides every transaction that has a branch, so there is no ledger to call.
     const refuse = () => Promise.reject(needsCluster("the ledger"));
     return { commit: refuse, abort: refuse, ledgerOf: (name) => ledgers.get(name) };
   }
 
-  refresh(_: DistributedTransaction, error: unknown, participant: string | undefined): Promise<boolean> {
+  refresh(_: Transaction, error: unknown, participant: string | undefined): Promise<boolean> {
     return Promise.resolve(participant !== undefined && this.directory.forgetAfter(error, participant));
   }
 
-  betterDecider(tx: DistributedTransaction, error: unknown): string | undefined {
-    if (error instanceof CannotPrepare) return error.participant;
-    const isIdle = error instanceof ParticipantError && !tx.branches.has(error.participant);
-    // If the deciding database failed and the work does not use it, choose a database that the work does use.
-    return isIdle && error.participant === tx.decider ? tx.names.find((name) => this.isDatabase(name)) : undefined;
+  betterDecider(_: Transaction, error: unknown): string | undefined {
+    return error instanceof CannotPrepare ? error.participant : undefined;
   }
 
   async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
@@ -206,16 +203,17 @@ export class WithoutCluster implements Coordination {
   /**
    * Chooses the database that stores the commit decision. That database is the only one that need not prepare, so we
    * prefer, in this order:
+   * - a database that the run uses, because it has a branch anyway;
    * - a database that has prepared transactions turned off, because it cannot take part in any other way;
    * - PostgreSQL, because it cannot prepare a transaction that has used `NOTIFY`;
-   * - on a tie, the database that the work uses first, because it has a branch anyway.
+   * - on a tie, the first one in `participants`.
    */
-  private chooseDecider(first: string | undefined): string {
+  private chooseDecider(used: readonly string[]): string {
     const { directory } = this;
     const rank = ({ name, type }: Candidate): number => {
       const known = directory.known(name);
       if (known === undefined) return 6;
-      return (!known.canPrepare ? 0 : type === "postgres" ? 2 : 4) + (name === first ? 0 : 1);
+      return (!known.canPrepare ? 0 : type === "postgres" ? 1 : 2) + (used.includes(name) ? 0 : 3);
     };
     return directory.databases.reduce((best, each) => (rank(each) < rank(best) ? each : best)).name;
   }

@@ -5,11 +5,11 @@ import { beforeEach, test, type TestContext } from "node:test";
 
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { until } from "@quorate/testkit/wait";
+import pg from "pg";
 
-import { type DistributedTransaction, Transactions, type TransactionsOptions } from "../client/index.ts";
-import { mysqlPool } from "../pools/mysql2.ts";
-import { pgPool } from "../pools/pg.ts";
-import { addresses, administer, manager, query, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
+import type { DistributedTransaction, TransactionsOptions } from "../client/index.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, manager, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
 /**
@@ -21,6 +21,8 @@ const BOUNDED = { timeout: 120_000 };
 const NAMES = ["a", "b", "m"];
 const ADD = "UPDATE items SET amount = amount + 1 WHERE id = 1";
 const READ = "SELECT amount FROM items WHERE id = 1";
+
+type Options = TransactionsOptions<Record<string, string>>;
 
 function outside(name: string, text: string): ReturnType<typeof administer> {
   return administer(name === "m" ? "mariadb" : "postgres", name, text);
@@ -53,8 +55,8 @@ function barrier(count: number): () => Promise<void> {
 }
 
 /** Opens a new client. Clients share no state, so they behave like separate processes. */
-function openClient(t: TestContext, options: TransactionsOptions = {}): Transactions {
-  const client = new Transactions({ participants: addresses, ...options });
+function openClient(t: TestContext, options: Options = {}): PooledClient {
+  const client = new PooledClient(options.participants ?? addresses, options);
   t.after(() => client.close());
   return client;
 }
@@ -67,7 +69,7 @@ beforeEach(async () => {
 });
 
 for (const mode of ["without a cluster", "with a cluster"]) {
-  const newClient = (t: TestContext, options: TransactionsOptions = {}): Transactions =>
+  const newClient = (t: TestContext, options: Options = {}): PooledClient =>
     openClient(t, mode === "with a cluster" ? { endpoints: [manager.endpoint], ...options } : options);
 
   for (const cycle of [
@@ -91,11 +93,7 @@ for (const mode of ["without a cluster", "with a cluster"]) {
             await Promise.all([holdsLock(), allHoldLocks()]);
             await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
           };
-          // Open the client's connections in advance, so that no transaction rolls back just because it had to wait for
-          // one.
-          const client = newClient(t);
-          await client.run((tx) => Promise.all(cycle.map((each) => query(tx, each, READ))), PATIENT);
-          runs.push(client.run(work, PATIENT));
+          runs.push(newClient(t).run(work, PATIENT));
           await holdsLock();
         }
         await Promise.all(runs);
@@ -137,15 +135,16 @@ for (const mode of ["without a cluster", "with a cluster"]) {
       const client = newClient(t);
       const others = NAMES.filter((name) => name !== reader);
       const before = await markerRows(reader);
-      for (const first of ["SET TRANSACTION READ ONLY", `${ADD} AND amount < 0`]) {
+      for (const accessMode of ["read only", "read write"] as const) {
         for (const writers of [[], others.slice(1), others]) {
           const work = async (tx: DistributedTransaction): Promise<void> => {
-            await query(tx, reader, first);
-            await query(tx, reader, READ);
+            // MariaDB cannot tell whether a statement has written, so there the branch must be read-only or unused.
+            if (accessMode === "read only") await query(tx, reader, READ);
+            else if (reader === "a") await query(tx, reader, `${ADD} AND amount < 0`);
             await adding(...writers)(tx);
           };
           const decider = mode === "with a cluster" ? {} : { decidedBy: "b" };
-          await client.run(work, decider);
+          await client.run(work, { ...decider, with: { [reader]: { accessMode } } });
         }
       }
       assert.equal(await markerRows(reader), before);
@@ -155,12 +154,9 @@ for (const mode of ["without a cluster", "with a cluster"]) {
     test(`${mode}, ${reader} decides although its branch is READ ONLY, which refuses writes`, async (t) => {
       const client = newClient(t, { connections: 1 });
       const others = NAMES.filter((name) => name !== reader);
-      const writing = (names: readonly string[]) => async (tx: DistributedTransaction) => {
-        await query(tx, reader, "SET TRANSACTION READ ONLY");
-        await adding(...names)(tx);
-      };
-      await client.run(writing(others), { decidedBy: reader });
-      await assert.rejects(client.run(writing(NAMES)), /read.only/i);
+      const options = { with: { [reader]: { accessMode: "read only" } } } as const;
+      await client.run(adding(...others), { ...options, decidedBy: reader });
+      await assert.rejects(client.run(adding(...NAMES), options), /read.only/i);
       await client.run(adding(reader));
       assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
     });
@@ -185,15 +181,16 @@ for (const older of ["a", "m"] as const) {
     BOUNDED,
     async (t) => {
       const client = openClient(t);
-      const [a, m] = [pgPool(client, "a"), mysqlPool(client, "m").promise()];
-      t.after(() => Promise.all([a.end(), m.end()]));
-      const add = { a: () => a.query({ name: "add", text: ADD }), m: () => m.execute(ADD) };
+      const add = {
+        a: (tx: object) => Reflect.get(tx, "a").query({ name: "add", text: ADD }),
+        m: (tx: object) => Reflect.get(tx, "m").execute(ADD),
+      };
       const [isLocked, bothHoldLocks] = [barrier(2), barrier(2)];
       const run = (first: "a" | "m") =>
-        client.run(async () => {
-          await add[first]();
+        client.run(async (tx) => {
+          await add[first](tx);
           await Promise.all([isLocked(), bothHoldLocks()]);
-          await add[first === "a" ? "m" : "a"]();
+          await add[first === "a" ? "m" : "a"](tx);
         }, PATIENT);
       await Promise.all([run(older), isLocked().then(() => run(older === "a" ? "m" : "a"))]);
       assert.deepEqual(await amounts("a", "m"), [2, 2]);
@@ -201,29 +198,34 @@ for (const older of ["a", "m"] as const) {
   );
 }
 
-test("behind PgBouncer, a pool's level and settings hold in a run, and reach no other client", async (t) => {
-  const bouncer = new PgBouncer(SERVERS.postgres);
-  await bouncer.start(1);
-  const client = openClient(t, {
-    participants: { a: withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password) },
-  });
-  const [plain, tenant] = [
-    pgPool(client, "a"),
-    pgPool(client, "a", { options: "-c work_mem=77 -c default_transaction_isolation=serializable" }),
-  ];
-  t.after(() => Promise.all([plain.end(), tenant.end()]).then(() => bouncer.remove()));
-  const read = "SELECT current_setting('work_mem') || current_setting('transaction_isolation') AS seen";
-  const inside = await client.run(async () => {
-    await assert.rejects(tenant.query("SELECT nothing"));
-    return tenant.query(`WITH added AS (${ADD}) ${read}`);
-  });
-  assert.deepEqual(
-    [inside.rows, (await plain.query(read)).rows],
-    [[{ seen: "77kBserializable" }], [{ seen: "4MBread committed" }]],
-  );
-});
+test(
+  "behind PgBouncer, a run's level and settings reach no other client, and its statement can be cancelled",
+  BOUNDED,
+  async (t) => {
+    const bouncer = new PgBouncer(SERVERS.postgres);
+    await bouncer.start(1);
+    const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+    const [client, other] = [
+      openClient(t, { participants: { ...addresses, a } }),
+      new pg.Pool({ connectionString: a }),
+    ];
+    t.after(() => other.end().then(() => bouncer.remove()));
+    const settings = async () => (await other.query("SHOW ALL")).rows;
+    const before = await settings();
+    const work = (tx: DistributedTransaction) =>
+      query(tx, "a", "SET LOCAL work_mem = 77").then(() => adding("a", "m")(tx));
+    for (const decidedBy of ["a", "m"]) await client.run(work, { decidedBy, isolation: "serializable" });
+    assert.deepEqual(await settings(), before);
+    await assert.rejects(
+      client.run((tx) => query(tx, "a", `${ADD}; SELECT pg_sleep(1000)`), { timeoutMs: 500 }),
+      /time limit/,
+    );
+    await outside("a", ADD);
+    assert.deepEqual(await amounts("a", "m"), [3, 2]);
+  },
+);
 
-test("a slow deciding commit holds its claim, and a branch that another has ended leaves no settings in PgBouncer", async (t) => {
+test("a slow deciding commit holds its claim", async (t) => {
   await outside(
     "b",
     `CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -231,13 +233,7 @@ test("a slow deciding commit holds its claim, and a branch that another has ende
     CREATE CONSTRAINT TRIGGER linger AFTER UPDATE ON items INITIALLY DEFERRED FOR EACH ROW EXECUTE PROCEDURE linger()`,
   );
   t.after(() => outside("b", "DROP FUNCTION linger CASCADE"));
-  const bouncer = new PgBouncer(SERVERS.postgres);
-  await bouncer.start(2);
-  const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
-  const client = openClient(t, { participants: { ...addresses, a } });
-  const [plain, tenant] = [pgPool(client, "a"), pgPool(client, "a", { options: "-c work_mem=77" })];
-  t.after(() => Promise.all([plain.end(), tenant.end()]).then(() => bouncer.remove()));
-  const running = client.run((tx) => tenant.query(ADD).then(() => query(tx, "b", ADD)), { ...PATIENT, decidedBy: "b" });
+  const running = openClient(t).run(adding("a", "b"), { ...PATIENT, decidedBy: "b" });
   const lingering = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
   await until(async () => (await outside("b", lingering)).length > 0);
   const claims = await outside("b", "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock'");
@@ -245,21 +241,6 @@ test("a slow deciding commit holds its claim, and a branch that another has ende
   await outside("a", `COMMIT PREPARED '${String(prepared?.["gid"])}'`);
   await running;
   assert.equal(claims.length, 1);
-  // The sleep makes these queries use both of PgBouncer's connections.
-  const read = () => plain.query("SELECT current_setting('work_mem') AS seen FROM pg_sleep(0.1)");
-  for (const { rows } of await Promise.all([read(), read()])) assert.deepEqual(rows, [{ seen: "4MB" }]);
-});
-
-test("behind PgBouncer, text keeps its encoding in a database that does not use UTF-8", async (t) => {
-  await outside("a", "CREATE DATABASE latin TEMPLATE template0 ENCODING LATIN1 LC_COLLATE 'C' LC_CTYPE 'C'");
-  const bouncer = new PgBouncer(SERVERS.postgres);
-  await bouncer.start(1);
-  const url = Object.assign(new URL(bouncer.url), { pathname: "latin", password: SERVERS.postgres.password });
-  const client = openClient(t, { participants: { latin: url.href } });
-  const pool = pgPool(client, "latin");
-  t.after(() => pool.end().then(() => bouncer.remove()));
-  const length = async (): Promise<unknown> => (await pool.query("SELECT length('Müller')")).rows[0].length;
-  for (const _ of [1, 2]) assert.deepEqual(await client.run(async () => [await length(), await length()]), [6, 6]);
 });
 
 test("a write within a SELECT is prepared", async (t) => {

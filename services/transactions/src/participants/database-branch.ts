@@ -1,90 +1,40 @@
 /**
- * What the client needs of a branch in a database, besides its queries and the steps of the commit.
- *
- * The application's connections take turns in a branch. Each turn is a _unit_: one of the application's transactions, or
- * a statement that it sends without one. The branch gives a unit its connection's settings and nobody else's.
+ * What the branches in PostgreSQL and in MariaDB have in common. A branch usually runs on a connection of the application's
+ * pool, so it must either leave the session as an ordinary transaction would, or destroy the connection.
  */
 
-import type { Branch } from "./participant.ts";
+import type { Outcome, TxId } from "@quorate/commit";
 
-/** The isolation levels, from the weakest to the strictest. `READ UNCOMMITTED` counts as the first of them. */
-export const LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] as const;
-
-export type Level = (typeof LEVELS)[number];
+import { within } from "../time.ts";
+import type { Link } from "./link.ts";
+import { type Branch, type BranchLimits, hasCause } from "./participant.ts";
 
 /**
- * Whether a branch has written anything. `unwritable` means that it is `READ ONLY`, so it cannot store a commit
+ * Whether a branch may have written anything. `unwritable` means that it is `READ ONLY`, so it cannot store a commit
  * decision either.
  */
 export type Vote = "written" | "unwritten" | "unwritable";
 
-/** A statement that configures a session. */
-export interface Setting {
-  /** What it sets, in capitals. The name of a user variable begins with `@`. */
-  readonly names: readonly string[];
-  readonly sql: string;
+/** A participant that can run a branch on the application's connection. */
+export interface Database {
+  readonly name: string;
+  /**
+   * Checks that recovery could finish a branch of this connection. Only the first call for a session sends a query.
+   * @throws ParticipantError if the connection leads to another database
+   */
+  admit(link: Link, limitMs: number): Promise<void>;
+  /** Returns a branch that has yet to begin, on a connection that was admitted. */
+  branchOn(link: Link, tx: TxId, limits: BranchLimits): DatabaseBranch;
+  /** Whether the statement with this label may be waiting for a lock, as opposed to being slow. */
+  mayBeWaiting(label: string): Promise<boolean>;
 }
 
-/** One of the application's connections. Its identity tells the branch when another connection takes over. */
-export interface Guest {
-  /** The statements that give a new session this connection's settings, in order. */
-  readonly settings: readonly Setting[];
-}
-
-export interface Entry {
-  readonly guest: Guest;
-  /**
-   * Only a `transaction` and a `single` statement can be undone. The `direct` unit has the queries that bypass the pools,
-   * and lasts until the run's work ends. An `own` unit is a statement of ours after that work.
-   */
-  readonly type: "transaction" | "single" | "direct" | "own";
-  readonly isReadOnly: boolean;
-  /** Whether one of its statements may have set a role that is meant to end with the unit. */
-  readonly mayHaveLocalRole: boolean;
-}
-
-export interface DatabaseBranch extends Branch {
-  /** The SQL comment that is put in front of the application's further statements; see labels.ts. */
-  label: string;
-  /** The level that the server gives to a transaction that asks for none. */
-  readonly defaultLevel: Level;
-  /** The branch's level. It can be changed while the branch is empty. */
-  level: Level;
-  /** Whether the database's transaction has yet to begin. It begins with the first statement. */
-  readonly isEmpty: boolean;
-  /** Begins a unit, and so ends the previous one. What this takes is sent together with the unit's first statement. */
-  enter(entry: Entry): void;
-  /**
-   * Ends the unit and keeps its changes. Returns a promise only if the database must be asked.
-   * @throws the error that a `COMMIT` would have, such as that of a deferred constraint. The unit must then be undone.
-   */
-  keep(): Promise<unknown> | undefined;
-  /** Ends the unit and takes back its changes. */
-  undo(): Promise<unknown>;
-  /** Whether the branch has written or locked anything. Only PostgreSQL can tell. */
-  holdsLocks?(): Promise<boolean>;
-  /**
-   * Takes a lock that orders this branch among the database's other serializable transactions. It is called before the
-   * first statement, and may block like one.
-   */
-  takeTicket?(): Promise<unknown>;
-  /**
-   * Asks the server to cancel the running statement, and resolves when the server has the request or cannot be reached.
-   * This takes a second connection, because a server reads nothing from the first while it works. Closing the first would
-   * not do either: the server would finish the statement, and hold its locks until then.
-   */
-  cancel(): Promise<void>;
-  /**
-   * Returns other sessions' statements that wait, or may be waiting, for this branch's locks. Call it only while the
-   * branch is idle.
-   */
-  blocked(): Promise<readonly BlockedStatement[]>;
-  /**
-   * Reports, after the last statement, whether the branch has written. If it has not, it needs no prepare before
-   * `settle`. Returns a promise only if the database must be asked.
-   * @throws if the branch may have lost its locks
-   */
-  vote(): Vote | Promise<Vote>;
+export interface BranchOptions {
+  readonly link: Link;
+  readonly tx: TxId;
+  readonly participant: string;
+  readonly limits: BranchLimits;
+  readonly explain: (error: unknown) => Error;
 }
 
 export interface BlockedStatement {
@@ -94,17 +44,141 @@ export interface BlockedStatement {
   readonly isCertain: boolean;
 }
 
+/** The errors with which a former primary refuses a write. */
+const READ_ONLY_SERVER = ["25006", "ER_OPTION_PREVENTS_STATEMENT"];
+
+export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptions> implements Branch {
+  readonly link: Link;
+  /** How long a rollback waits behind a running statement. Then it cancels that statement, which costs the connection. */
+  patienceMs = 100;
+  /** Whether the branch has ended, and has left its connection fit for the pool's next user. */
+  isReusable = false;
+  /** Is called once when the branch no longer needs its connection. */
+  onEnd: (() => void) | undefined;
+  protected readonly options: Options;
+  protected isPrepared = false;
+  /** Whether a result has shown a write, so that the vote needs no query. */
+  protected hasWritten = false;
+  /** Whether the application has sent a statement that may take locks. */
+  protected isUsed = false;
+  /** Why the branch can only be rolled back. */
+  protected failure: Error | undefined;
+  /** Whether the connection seems to lead to a former primary. A new one may reach its successor. */
+  private isStale = false;
+  private settling: Promise<void> | undefined;
+  private hasEnded = false;
+
+  constructor(options: Options) {
+    this.options = options;
+    this.link = options.link;
+  }
+
+  /** @param sql - The statement with which the ORM would have begun its transaction. */
+  abstract begin(sql: string): Promise<void>;
+
+  /** Is called before each of the application's statements. Returns an error if the statement must not be sent. */
+  abstract objectionTo(sql: string): Error | undefined;
+
+  /** Is called after each of the application's statements. */
+  onResult(error: unknown, _result?: unknown): void {
+    if (error) this.isStale ||= hasCause(error, ...READ_ONLY_SERVER);
+  }
+
+  /** Returns other sessions' statements that wait, or may be waiting, for the locks of this idle branch. */
+  abstract blocked(): Promise<readonly BlockedStatement[]>;
+
+  /** Writes to one of our tables, after the application's last statement. */
+  abstract write(sql: string): Promise<unknown>;
+
+  /**
+   * Reports whether the branch has written. If it has not, it needs no prepare before `settle`. Returns a promise only if
+   * the database must be asked. That includes the wait behind an open cursor, which a timeout can then still abort.
+   * @throws if the branch may have lost its locks
+   */
+  vote(): Vote | Promise<Vote> {
+    if (this.hasWritten && !this.link.isBusy) return "written";
+    return this.askVote().catch((error: unknown) => {
+      this.onResult(error);
+      throw this.options.explain(error);
+    });
+  }
+
+  abstract prepare(): Promise<void>;
+
+  /** Ends the branch. Both the ORM and the commit protocol may ask for that, and the first call counts. */
+  settle(outcome: Outcome): Promise<void> {
+    return (this.settling ??= this.settleOnce(outcome));
+  }
+
+  abandon(): void {
+    this.leave(false);
+  }
+
+  protected abstract askVote(): Promise<Vote>;
+
+  /** Sends the statements that commit or roll back the branch, whether it is prepared or not. */
+  protected abstract finish(outcome: Outcome): Promise<void>;
+
+  /**
+   * Asks the server to stop the running statement. This takes a second connection, because a server reads nothing from the
+   * first while it works. If we only closed the first, the server would hold the locks until the statement has ended.
+   */
+  protected abstract cancel(): Promise<void>;
+
+  /** Returns the connection for a further statement. After the end of the branch, that statement would commit alone. */
+  protected working(): Link {
+    if (this.failure !== undefined) throw this.failure;
+    if (this.settling !== undefined || this.hasEnded) throw this.error("the transaction has ended");
+    return this.link;
+  }
+
+  /** Gives up the connection, and destroys it unless its state is known to be clean. */
+  protected leave(isClean: boolean): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    this.isReusable = isClean && !this.isStale;
+    if (!this.isReusable) this.link.destroy();
+    this.onEnd?.();
+  }
+
+  protected error(reason: string): Error {
+    return this.options.explain(new Error(reason));
+  }
+
+  private async settleOnce(outcome: Outcome): Promise<void> {
+    if (this.hasEnded) throw this.error("the transaction has ended");
+    const mayCancel = this.link.isBusy && !this.isPrepared && outcome === "aborted";
+    try {
+      await (mayCancel ? within(performance.now() + this.patienceMs, this.finish(outcome)) : this.finish(outcome));
+      this.leave(true);
+    } catch (error) {
+      if (mayCancel) await this.cancel().catch(() => {});
+      this.abandon();
+      throw this.options.explain(error);
+    }
+  }
+}
+
 export function isDatabaseBranch(branch: Branch): branch is DatabaseBranch {
-  return "vote" in branch && typeof branch.vote === "function";
+  return branch instanceof DatabaseBranch;
 }
 
-/** Returns the isolation level that a text names, in SQL's spelling or in that of a server's variable. */
-export function levelIn(text: string): Level | undefined {
-  const words = text.toUpperCase().replaceAll("-", " ").replace("UNCOMMITTED", "COMMITTED");
-  return LEVELS.find((each) => words.includes(each));
-}
-
-/** Whether a setting of PostgreSQL changes the session's role. */
-export function isRole({ names }: Setting): boolean {
-  return names[0] === "ROLE" || names[0] === "SESSION_AUTHORIZATION";
+/** Begins a branch on a connection of our own pool. It stores a key or a decision where no ORM's transaction can. */
+export async function beginOwn<Own extends DatabaseBranch>(
+  database: Pick<Database, "admit"> & { branchOn(link: Link, tx: TxId, limits: BranchLimits): Own },
+  link: Link,
+  tx: TxId,
+  { lockMs, idleMs }: BranchLimits,
+): Promise<Own> {
+  try {
+    await database.admit(link, idleMs);
+    const branch = database.branchOn(link, tx, { lockMs, idleMs });
+    await within(performance.now() + idleMs, branch.begin("BEGIN"));
+    branch.onEnd = () => link.real.release();
+    return branch;
+  } catch (error) {
+    link.destroy();
+    link.real.release();
+    throw error;
+  }
 }

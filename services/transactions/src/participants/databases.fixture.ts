@@ -8,7 +8,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
 
-import { type DistributedTransaction, Transactions } from "../client/index.ts";
+import { PooledClient } from "../enlist/pools.fixture.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
 import { withPassword } from "./participant.ts";
 
@@ -22,7 +22,7 @@ export const addresses = {
   m: withPassword(urlOf("mariadb", "m"), mariadb.password),
 };
 export let manager: Manager;
-export let transactions: Transactions;
+export let transactions: PooledClient;
 
 type Type = keyof typeof SERVERS;
 
@@ -34,7 +34,7 @@ before(async () => {
     await createDatabase(type, name);
     assert.equal(await register(name, type, name), "");
   }
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint] });
 });
 
 after(async () => {
@@ -80,14 +80,4 @@ export async function administer(
   } finally {
     await client.end();
   }
-}
-
-/** Runs a statement in a branch, and resolves to its rows. */
-export async function query(
-  tx: DistributedTransaction,
-  name: string,
-  text: string,
-): Promise<readonly Record<string, unknown>[]> {
-  if (name === "m") return (await tx.mariadb(name).query<RowDataPacket[]>(text))[0];
-  return (await tx.postgres(name).query(text)).rows;
 }

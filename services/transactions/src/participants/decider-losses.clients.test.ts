@@ -21,11 +21,6 @@ import {
 } from "./mariadb.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
-interface Committable {
-  query(text: string): Promise<unknown>;
-  commit(): Promise<unknown>;
-}
-
 const postgres = new PostgresServer();
 const { url, password } = postgres;
 const orders = new PostgresParticipant({ name: "orders", url, password, connections: 2 });
@@ -84,8 +79,8 @@ for (const [decider, other] of [
     const tx = branchId(manager.newTx(-1), decider);
     // Fake a committed branch by writing only its marker row. A really prepared branch would be rolled back by
     // recovery.
-    const branch: Committable = await { orders, stock }[other].begin(manager.newTx(), limits);
-    await branch.query(
+    const branch = await { orders, stock }[other].begin(manager.newTx(), limits);
+    await branch.write(
       `INSERT INTO ${{ orders, stock }[other].schema}.branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
     );
     await branch.commit();

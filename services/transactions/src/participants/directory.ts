@@ -11,6 +11,7 @@ import { DATABASE_LEDGERS, PARTICIPANT_NAME } from "@quorate/commit/ledger";
 import { checkOptionNames, messageOf } from "@quorate/kernel";
 import { consoleLog, type Log } from "@quorate/net/log";
 
+import type { Orm } from "../enlist/orm.ts";
 import { type Checked, checkParticipant } from "./check.ts";
 import { OtherIdentity } from "./identity.ts";
 import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./open.ts";
@@ -19,18 +20,18 @@ import { Participants } from "./participants.ts";
 import { checkedPassword, type PasswordFunction } from "./passwords.ts";
 
 export interface ParticipantAddress {
-  /** The participant's URL, such as `postgres://app@db1:5432/shop`. */
-  readonly url: string;
+  /**
+   * The participant's URL, such as `postgres://app@db1:5432/shop`. Quorate opens a few connections of its own to a database,
+   * so that recovery never waits for your pool. `undefined`, as from a missing environment variable, is a `TypeError`.
+   */
+  readonly url: string | undefined;
+  /** Your ORM or pool for the same database, such as `fromDrizzle(db)`. Without it, runs get no handle for this database. */
+  readonly orm?: Orm | undefined;
   /**
    * Where the password comes from, if `url` has none: `env:NAME`, `file:PATH`, or for a database a function. The function
    * is called for each new connection, so it suits short-lived tokens.
    */
   readonly secret?: string | PasswordFunction;
-  /**
-   * The URLs of a database's read replicas. A pool with one of these addresses reads from the replica outside `run`.
-   * Inside `run` it is read-only, and reads from the participant as the participant's user.
-   */
-  readonly replicas?: readonly string[] | undefined;
 }
 
 export interface Known extends Checked {
@@ -55,25 +56,29 @@ export function candidatesOf(
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
     if (typeof address === "object")
-      checkOptionNames(address, { url: true, secret: true, replicas: true }, `participants.${name}`);
+      checkOptionNames(address, { url: true, secret: true, orm: true }, `participants.${name}`);
     // The address is undefined if it comes from an environment variable that is not set.
-    const { url = "", secret = "", replicas } = typeof address === "string" ? { url: address } : { ...address };
+    const { url = "", secret = "", orm } = typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
       throw new TypeError(`${name}: a name must have at most 32 lower-case letters, digits, - and _`);
     }
     const type = typeOf(name, url);
     const isDatabase = type === "postgres" || type === "mariadb";
-    const isReplica = (each: unknown) => typeof each === "string" && URL.canParse(each) && typeOf(name, each) === type;
-    if (replicas !== undefined && !(isDatabase && Array.isArray(replicas) && replicas.every(isReplica))) {
-      throw new TypeError(`${name}: replicas must be a list of the URLs of its database's read replicas`);
+    if (orm !== undefined && !(isDatabase && Object(orm).adapter?.lender)) {
+      throw new TypeError(
+        `${name}: orm is for a database, and must come from a function such as fromDrizzle or fromPg`,
+      );
+    }
+    if (orm !== undefined && ["id", "http", "keyspace"].includes(name)) {
+      throw new TypeError(`${name}: its handle would hide tx.${name}, so choose another name`);
     }
     if (typeof secret === "function" && isDatabase) {
-      return { name, type, url, replicas, secret: "", newPassword: checkedPassword(name, secret) };
+      return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };
     }
     if (typeof secret !== "string" || !/^(|env:\w+|file:.+)$/.test(secret)) {
       throw new TypeError(`${name}: its secret must be env:NAME or file:PATH, or for a database a function`);
     }
-    return { name, type, url, replicas, secret };
+    return { name, type, url, secret };
   });
 }
 

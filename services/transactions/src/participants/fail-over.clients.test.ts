@@ -9,16 +9,17 @@ import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "../client/index.ts";
+import { addressOf, type Orders, PooledClient } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
-import { assertReplacesBranchConnections, assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
+import { assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
 import { isTemporary } from "./temporary.ts";
 
 const server = new PostgresServer();
 const alice = new Account(100);
 let manager: Manager;
-let transactions: Transactions;
+let transactions: Transactions<Orders>;
 
 before(async () => {
   await server.start();
@@ -28,7 +29,7 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Orders>({ orders: addressOf(server) }, { endpoints: [manager.endpoint] });
 });
 
 after(async () => {
@@ -43,7 +44,7 @@ async function order(options: TransactionRunOptions = {}): Promise<string> {
   const { tx } = await transactions.commit(async (tx) => {
     await tx.http("alice").add(-1);
     // Requesting a transaction id makes the branch count as having written.
-    await tx.postgres("orders").query("SELECT txid_current()");
+    await tx.orders.query("SELECT txid_current()");
   }, options);
   await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
   return tx;
@@ -174,19 +175,18 @@ test("connections that hang block neither commands nor the shutdown, and are rep
 });
 
 test("a query without an answer frees its place in the pool", async (t) => {
-  const { url, hang, hangAt } = await startProxy(t, server.url);
+  const { url, hang } = await startProxy(t, server.url);
   const { password } = server;
   const orders = new PostgresParticipant({ name: "orders", url, password, connections: 1, queryMs: 100 });
   t.after(() => shutDown(orders));
   await assertReplacesConnections(orders, hang);
-  await assertReplacesBranchConnections(orders, hangAt, "RESET ALL");
 });
 
 test("the server limits the silence of a branch's link by TCP", async () => {
   const names = ["tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_user_timeout"];
   const text = "SELECT current_setting(name)::int AS value FROM unnest($1::text[]) AS name";
-  const limited = async (tx: DistributedTransaction): Promise<void> => {
-    const { rows } = await tx.postgres("orders").query<{ value: number }>(text, [names]);
+  const limited = async (tx: DistributedTransaction<Orders>): Promise<void> => {
+    const { rows } = await tx.orders.query<{ value: number }>(text, [names]);
     const [idle = 0, interval, userTimeoutMs = 0] = rows.map(({ value }) => value);
     assert.ok(userTimeoutMs > 0 && userTimeoutMs <= 60_000);
     assert.deepEqual([idle, interval], [Math.ceil(userTimeoutMs / 1000), 1]);

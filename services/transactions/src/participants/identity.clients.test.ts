@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Transactions } from "../client/index.ts";
-import { administer, createDatabase, manager, query, register, SERVERS, urlOf } from "./databases.fixture.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, createDatabase, manager, register, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 import { schemaStatements } from "./schema.ts";
 
@@ -18,7 +18,7 @@ for (const [name, type] of [
    */
   const writeAt = async (database: string): Promise<string> => {
     const url = withPassword(urlOf(type, database), SERVERS[type].password);
-    const client = new Transactions({ endpoints: [manager.endpoint], participants: { [name]: { url } } });
+    const client = new PooledClient({ [name]: url, b: addresses.b }, { endpoints: [manager.endpoint] });
     let hasWritten = false;
     try {
       await client.run(async (tx) => {

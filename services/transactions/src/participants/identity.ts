@@ -29,6 +29,14 @@ export function checkIdentity(
   throw new OtherIdentity(name, `${reason} (found ${found ?? "no identity"}, registered ${identity})`);
 }
 
+/** Returns the error for an application's pool that does not lead to the database at the participant's address. */
+export function otherPool(name: string): ParticipantError {
+  return new ParticipantError(
+    name,
+    "the pool of its ORM leads to another database than its url: correct one of the two",
+  );
+}
+
 /** Whether two identities are those of one participant, or of a database and its copy. */
 export function hasSameData(one: string, other: string): boolean {
   return one.split("@")[0] === other.split("@")[0];

@@ -8,8 +8,9 @@ import { beforeEach, test, type TestContext } from "node:test";
 
 import { judgeIsolation } from "@quorate/lab/judge";
 
-import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "../client/index.ts";
-import { addresses, query, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
+import type { TransactionRunOptions, DistributedTransaction } from "../client/index.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
 import { appendToLists, createLists } from "./lists.fixture.ts";
 import { codeOf } from "./participant.ts";
 import { type Cluster, startCluster } from "./remote-keyspace.fixture.ts";
@@ -131,11 +132,14 @@ for (const [other, write] of [
 }
 
 test("the option serializable keeps its level in MariaDB, and no other value is accepted", async () => {
-  const [level] = await resultOf(async (tx) => {
-    await query(tx, "m", "SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY");
-    return query(tx, "m", "SHOW VARIABLES LIKE 't%\\_isolation'");
-  }, SERIALIZABLE);
-  assert.equal(level?.["Value"], "SERIALIZABLE");
+  const work = async (tx: DistributedTransaction): Promise<void> => {
+    await query(tx, "m", SELECT);
+    await assert.rejects(administer("mariadb", "m", `${SELECT} FOR UPDATE NOWAIT`), /lock/i);
+  };
+  await transactions.run(work, {
+    ...SERIALIZABLE,
+    with: { m: { isolationLevel: "read committed", accessMode: "read only" } },
+  });
   await assert.rejects(
     transactions.run(async () => {}, { isolation: "snapshot" as never }),
     /isolation is "snapshot"/,
@@ -143,9 +147,9 @@ test("the option serializable keeps its level in MariaDB, and no other value is 
 });
 
 /** Two clients, which share nothing. */
-function clientsOf(t: TestContext, endpoints?: readonly string[]): readonly Transactions[] {
+function clientsOf(t: TestContext, endpoints?: readonly string[]): readonly PooledClient[] {
   return Array.from({ length: 2 }, () => {
-    const client = new Transactions({ participants: addresses, ...(endpoints && { endpoints }) });
+    const client = new PooledClient(addresses, { endpoints });
     t.after(() => client.close());
     return client;
   });

@@ -4,8 +4,9 @@ import { randomInt } from "node:crypto";
 
 import type { MicroOperation, Transaction as Recorded } from "@quorate/lab/judge";
 
-import type { TransactionRunOptions, DistributedTransaction, Transactions } from "../client/index.ts";
-import { administer, query } from "./databases.fixture.ts";
+import type { TransactionRunOptions, DistributedTransaction } from "../client/index.ts";
+import { type PooledClient, query } from "../enlist/pools.fixture.ts";
+import { administer } from "./databases.fixture.ts";
 import { codeOf } from "./participant.ts";
 
 const CALLERS = 6;
@@ -30,13 +31,13 @@ export async function createLists(): Promise<void> {
  * @param stores - Databases, and `etcd` for the key space.
  */
 export async function appendToLists(
-  clients: readonly Transactions[],
+  clients: readonly PooledClient[],
   stores: readonly string[],
   options: TransactionRunOptions,
 ): Promise<readonly Recorded[]> {
   const history: Recorded[] = [];
   let elements = 0;
-  const runOne = async (client: Transactions): Promise<void> => {
+  const runOne = async (client: PooledClient): Promise<void> => {
     const [call, element, unused] = [now(), elements++, [...stores]];
     const steps = Array.from({ length: 1 + randomInt(stores.length) }, () => {
       return {
@@ -45,17 +46,20 @@ export async function appendToLists(
         appends: randomInt(3) === 0,
       };
     });
-    const result = await client.run(async (tx) => {
-      const operations: MicroOperation[] = [];
-      for (const { store, list, appends } of steps) {
-        const seen = await read(tx, store, list);
-        operations.push(["r", `${store}/${list}`, seen]);
-        if (!appends) continue;
-        await append(tx, store, list, seen.length, element);
-        operations.push(["append", `${store}/${list}`, element]);
-      }
-      return operations;
-    }, options);
+    const result = await client.run(
+      async (tx) => {
+        const operations: MicroOperation[] = [];
+        for (const { store, list, appends } of steps) {
+          const seen = await read(tx, store, list);
+          operations.push(["r", `${store}/${list}`, seen]);
+          if (!appends) continue;
+          await append(tx, store, list, seen.length, element);
+          operations.push(["append", `${store}/${list}`, element]);
+        }
+        return operations;
+      },
+      { ...options, using: steps.map(({ store }) => store).filter((store) => store !== "etcd") },
+    );
     history.push({ type: "txn", value: result!, call, ret: now() });
   };
   const callers = Array.from({ length: CALLERS }, async (_, caller) => {

@@ -30,7 +30,7 @@ test("with decidedBy, a branch that the client cannot roll back ends before the 
   alice.fault = "unreachable";
   const run = transactions.run(
     async (tx) => {
-      await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+      await tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
       await tx.http("alice").add(-1);
       await tx.http("bob").add(1);
     },

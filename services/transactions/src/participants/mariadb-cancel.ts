@@ -5,7 +5,7 @@ import { createConnection, type RowDataPacket } from "mysql2/promise";
 import { CANCEL_MS, type ParticipantOptions, withPassword } from "./participant.ts";
 
 /**
- * Sends `KILL QUERY` for a session, which a user may do for their own sessions without any privilege. It opens a new
+ * Sends `KILL` for a session, which a user may do for their own sessions without any privilege. It opens a new
  * connection, because all of the pool's connections may be waiting for that session's locks.
  *
  * After a failover, or behind a load balancer, that connection may reach another server, where the session's ID belongs
@@ -23,7 +23,7 @@ export async function cancelInMariaDb(options: ParticipantOptions, sessionLock: 
     const holder = { sql: "SELECT IS_USED_LOCK(?) AS id", timeout: CANCEL_MS };
     const [[row]] = await connection.query<RowDataPacket[]>(holder, [sessionLock]);
     const id = Number(row?.["id"]);
-    if (id > 0) await connection.query({ sql: `KILL QUERY ${id}`, timeout: CANCEL_MS });
+    if (id > 0) await connection.query({ sql: `KILL ${id}`, timeout: CANCEL_MS });
     await connection.end();
   } finally {
     connection.destroy();

@@ -7,7 +7,7 @@ import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
-import { Transactions } from "../client/index.ts";
+import { addressOf, PooledClient, type Stock } from "../enlist/pools.fixture.ts";
 import { admin, connectAdmin, countItems, manager, onlyMariaDb, rows, server } from "./mariadb.fixture.ts";
 
 function connect({ adminUrl, password }: MariaDbServer): Promise<mysql.Connection> {
@@ -44,8 +44,8 @@ async function assertRefused(engine: string): Promise<void> {
   const refusal = new RegExp(`the table notes is a table of ${engine}, and only InnoDB`);
   const { url, password } = server;
   assert.match(await manager.register({ name: "other", type: "mariadb", url }, password), refusal);
-  const transactions = new Transactions({ endpoints: [manager.endpoint] });
-  const work = transactions.run((tx) => tx.mariadb("stock").query("DELETE FROM notes"));
+  const transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
+  const work = transactions.run((tx) => tx.stock.query("DELETE FROM notes"));
   try {
     await assert.rejects(work, refusal);
   } finally {

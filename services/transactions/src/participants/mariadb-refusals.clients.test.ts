@@ -47,11 +47,8 @@ test("the name of an open or prepared branch is refused, and that branch still c
   const tx = manager.newTx();
   const first = await participant.begin(tx, limits);
   t.after(() => first.abandon());
-  const useAgain = async () => {
-    const second = await participant.begin(tx, limits);
-    await second.query("DO 1").finally(() => second.abandon());
-  };
-  await first.query("INSERT INTO items VALUES ('lamp', 1)");
+  const useAgain = () => participant.begin(tx, limits);
+  await first.write("INSERT INTO items VALUES ('lamp', 1)");
   await assert.rejects(useAgain(), { message: USED_TWICE });
   await first.prepare();
   await assert.rejects(useAgain(), { message: USED_TWICE });
@@ -65,7 +62,7 @@ test("a branch with the name of a committed one can neither prepare nor commit",
   for (const end of ["prepare", "commit"] as const) {
     const second = await participant.begin(tx, limits);
     t.after(() => second.abandon());
-    await second.query("INSERT INTO items VALUES ('chair', 1)");
+    await second.write("INSERT INTO items VALUES ('chair', 1)");
     await assert.rejects(second[end](), { message: ENDED });
     await second.settle("aborted");
   }

@@ -8,7 +8,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
-import { type DistributedTransaction, Transactions } from "../client/index.ts";
+import type { DistributedTransaction } from "../client/index.ts";
+import { addressOf, PooledClient, send, type Stock } from "../enlist/pools.fixture.ts";
 import {
   admin,
   alice,
@@ -107,7 +108,7 @@ test("after a deadlock the transaction is rolled back and run again", async () =
   await admin.query("INSERT INTO items VALUES ('a', 0), ('b', 0)");
   const both = async (first: string, second: string): Promise<void> => {
     await transactions.run(async (tx) => {
-      const stock = tx.mariadb("stock");
+      const stock = tx.stock;
       await stock.query("UPDATE items SET count = count + 1 WHERE name = ?", [first]);
       await pause(100);
       await stock.query("UPDATE items SET count = count + 1 WHERE name = ?", [second]);
@@ -134,15 +135,15 @@ test("recovery finds a branch that an administrator rolled back against the deci
 
 test("a transaction with no other participant commits in one phase, and its marker row is the decision", async () => {
   const { tx } = await transactions.commit(async (tx) => {
-    await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
   });
   assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
 test("the database that decides records the other participants", async () => {
-  const work = (tx: DistributedTransaction) =>
-    Promise.all([tx.http("alice").add(-1), tx.mariadb("stock").query("SELECT 1")]);
+  const work = (tx: DistributedTransaction<Stock>) =>
+    Promise.all([tx.http("alice").add(-1), tx.stock.query("SELECT 1")]);
   const { tx } = await transactions.commit(work, { decidedBy: "stock" });
   alice.done.delete(tx);
   const lost = { participant: "alice", state: "contrary" };
@@ -153,10 +154,10 @@ test("the database that decides records the other participants", async () => {
 test("a query for the outcome of a one-phase commit aborts it unless it has committed", async () => {
   const [done, late] = [manager.newTx(), manager.newTx()];
   const first = await participant.begin(done, limits);
-  await first.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(first, "INSERT INTO items VALUES ('lamp', 1)");
   assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
   const second = await participant.begin(late, limits);
-  await second.query("INSERT INTO items VALUES ('chair', 1)");
+  await send(second, "INSERT INTO items VALUES ('chair', 1)");
   assert.equal(await participant.decide(late), "aborted");
   await assert.rejects(second.commit(), /Duplicate entry/);
   await second.settle("aborted");
@@ -167,7 +168,7 @@ test("a database that is killed while it commits in one phase commits once", asy
   await admin.end();
   let restarted: Promise<void> | undefined;
   await transactions.run(async (tx) => {
-    await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
     restarted ??= server.kill().then(() => server.start());
   });
   await restarted;
@@ -187,50 +188,38 @@ test("outcomes and recovery do not depend on the server's default for autocommit
     return (await rows("XA RECOVER")).length === 0;
   });
   const branch = await fresh.begin(manager.newTx(), limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   await branch.settle("aborted");
   assert.equal(await countItems(), 0);
 });
 
-test("USE is refused, so that later branches on the connection keep their database", async () => {
-  const query = (text: string) => transactions.run((tx) => tx.mariadb("stock").query(text));
-  await assert.rejects(query("use information_schema"), /USE is refused/);
-  // Drizzle passes an options object instead of a string.
-  const withOptions = transactions.run((tx) => tx.mariadb("stock").query({ sql: "use bank" }));
-  await assert.rejects(withOptions, /USE is refused/);
-  await query("INSERT INTO items VALUES ('lamp', 1)");
-  assert.equal(await countItems(), 1);
-});
-
-test("a reused connection keeps its character set, whatever the server's default is", async (t) => {
-  await admin.query("SET GLOBAL character_set_client = latin1, GLOBAL collation_connection = latin1_bin");
-  t.after(() => admin.query("SET GLOBAL character_set_client = DEFAULT, GLOBAL collation_connection = DEFAULT"));
-  const single = withOneConnection(t);
-  const branch = await single.begin(manager.newTx(), limits);
-  const [found] = await branch.query("SELECT char_length(?) AS length, ? AS text", ["é😀", "é😀"]);
-  await branch.settle("aborted");
-  assert.deepEqual(found, [{ length: 2, text: "é😀" }]);
-});
-
-test("XA statements of the application are refused", async () => {
-  const work = transactions.run(async (tx) => {
-    await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
-    await tx.mariadb("stock").query(`# a library\nXA END '${tx.id}','stock'`);
-    await tx.mariadb("stock").query(`XA COMMIT '${tx.id}','stock' ONE PHASE`);
-  });
-  await assert.rejects(work, /XA is refused/);
+test("no statement of the application commits its branch alone", async () => {
+  for (const text of ["/* a library */ COMMIT", "COMMIT AND CHAIN", "BEGIN", "CREATE TABLE other (id int)"]) {
+    const work = transactions.run(({ stock }) =>
+      stock.query("INSERT INTO items VALUES ('lamp', 1)").then(() => stock.query(text)),
+    );
+    await assert.rejects(work, { code: "ER_XAER_RMFAIL" });
+  }
   assert.equal(await countItems(), 0);
+});
+
+test("a cancellation does not trust the session's ID", async () => {
+  // Without its lock, the session looks like a stranger that has the same ID on another server.
+  const branch = await participant.begin(manager.newTx(), { lockMs: 1000, idleMs: 60_000 });
+  await send(branch, "DO RELEASE_ALL_LOCKS()");
+  await branch["cancel"]();
+  await branch.settle("aborted");
 });
 
 test("nothing is committed if the work returns before its query has ended", async () => {
   const work = transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    const insert = () => tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+    const insert = () => tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
     await insert();
     insert().catch(() => {});
   });
-  await assert.rejects(work, /before its query to stock has ended/);
+  await assert.rejects(work, /stock: .* before its query has ended/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
 });
 
@@ -240,7 +229,7 @@ test("the victim of a deadlock commits nothing, even if the application ignores 
   const both = (first: string, second: string) => {
     return transactions.run(async (tx) => {
       const text = "UPDATE items SET count = count + 1 WHERE name = ?";
-      const update = (name: string) => tx.mariadb("stock").query(text, [name]);
+      const update = (name: string) => tx.stock.query(text, [name]);
       await tx.http("alice").add(-1);
       await update(first);
       locked++;
@@ -266,18 +255,18 @@ test("a prepared branch does not count as committed on a server that reads uncom
 });
 
 test("close() waits for running transactions, and later ones are refused", async (t) => {
-  const closing = new Transactions({ endpoints: [manager.endpoint] });
+  const closing = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
   t.after(() => closing.close());
   let closed: Promise<void> | undefined;
   let attempts = 0;
   await closing.run(async (tx) => {
     attempts++;
-    await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
     closed ??= closing.close();
     await tx.http("alice").add(-1);
   });
   await closed;
-  const late = closing.run((tx) => tx.mariadb("stock").query("SELECT 1"));
+  const late = closing.run((tx) => tx.stock.query("SELECT 1"));
   await assert.rejects(late, /the client is closed/);
   assert.deepEqual([attempts, await countItems(), alice.balance], [1, 1, 99]);
 });
@@ -288,8 +277,8 @@ test("a connection to a read-only server is not reused, since the address may le
   t.after(() => admin.query("SET GLOBAL read_only = 0"));
   const session = async (): Promise<unknown> => {
     const branch = await single.begin(manager.newTx(), limits);
-    const [found] = await branch.query("SELECT connection_id()");
-    await assert.rejects(branch.query("INSERT INTO items VALUES ('lamp', 1)"), /read-only/);
+    const found = await send(branch, "SELECT connection_id()");
+    await assert.rejects(send(branch, "INSERT INTO items VALUES ('lamp', 1)"), /read-only/);
     await branch.settle("aborted");
     return found;
   };
@@ -299,7 +288,7 @@ test("a connection to a read-only server is not reused, since the address may le
 test("recovery reports no lost commits on a replica, and does not stay connected to it", async (t) => {
   const { tx } = await transactions.commit(async (work) => {
     await work.http("alice").add(-1);
-    await work.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
+    await work.stock.query("INSERT INTO items VALUES ('lamp', 1)");
   });
   await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
   await admin.query("SET GLOBAL read_only = 1");
@@ -374,7 +363,7 @@ test("a deletion by a condition waits for prepared branches, and the removal of 
 
 test("the server rolls back the branch of a client that hangs before it prepares", async () => {
   const branch = await participant.begin(manager.newTx(), limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await admin.query("SET SESSION innodb_lock_wait_timeout = 30");
   await admin.query("INSERT INTO items VALUES ('lamp', 2)");
   await assert.rejects(branch.prepare());
@@ -385,7 +374,7 @@ test("a released connection does not keep the time limit of its branch", async (
   const single = withOneConnection(t);
   const connectionOfBranch = async (): Promise<unknown> => {
     const branch = await single.begin(manager.newTx(), { lockMs: 1000, idleMs: 2000 });
-    const [found] = await branch.query("SELECT connection_id()");
+    const found = await send(branch, "SELECT connection_id()");
     await branch.settle("aborted");
     return found;
   };
@@ -443,7 +432,7 @@ test("destroy ends the calls on a connection that hangs", async (t) => {
   const { single, hang } = await behindProxy(t);
   const branch = await single.begin(manager.newTx(), limits);
   hang();
-  const ended = Promise.allSettled([branch.query("SELECT 1"), single.close()]);
+  const ended = Promise.allSettled([send(branch, "SELECT 1"), single.close()]);
   single.destroy();
   assert.equal((await ended)[0].status, "rejected");
 });

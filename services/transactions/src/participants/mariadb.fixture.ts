@@ -8,11 +8,12 @@ import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { Transactions } from "../client/index.ts";
+import { addressOf, PooledClient, send, type Stock } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";
-import { assertReplacesBranchConnections, assertReplacesConnections, type Proxy, startProxy } from "./proxy.fixture.ts";
+import { assertReplacesConnections, type Proxy, startProxy } from "./proxy.fixture.ts";
 
 export const isMySql: boolean = MariaDbServer.isMySql;
 export const onlyMariaDb: TestOptions = { skip: isMySql && "MySQL behaves differently" };
@@ -21,7 +22,7 @@ export const server: MariaDbServer = new MariaDbServer();
 export const alice: Account = new Account(100);
 export const limits: BranchLimits = { lockMs: 1000, idleMs: 2000 };
 export let manager: Manager;
-export let transactions: Transactions;
+export let transactions: Transactions<Stock>;
 export let participant: MariaDbParticipant;
 export let admin: mysql.Connection;
 
@@ -33,7 +34,7 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "stock", type: "mariadb", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
   participant = new MariaDbParticipant({ name: "stock", url, password, connections: 4 });
   await connectAdmin();
   await admin.query("CREATE TABLE items (name varchar(20) PRIMARY KEY, count int) ENGINE=InnoDB");
@@ -85,14 +86,13 @@ export async function assertFreesPool(t: TestContext): Promise<void> {
   const resetPacket = "\x01\0\0\0\x1f";
   hangAt(resetPacket);
   await single.committed(["q.l.1.1"]).catch(() => {});
-  await assertReplacesBranchConnections(single, hangAt, resetPacket);
   await assertReplacesConnections(single, () => hangAt("autocommit"));
 }
 
 /** A prepared branch that inserts an item. */
 export async function prepared(tx: string): Promise<MariaDbBranch> {
   const branch = await participant.begin(tx, limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   return branch;
 }
@@ -102,8 +102,7 @@ export async function prepared(tx: string): Promise<MariaDbBranch> {
  * has a prepared branch.
  */
 export function resetSession(branch: MariaDbBranch): Promise<void> {
-  const { held } = branch as unknown as { readonly held: { readonly connection: { reset(onDone: () => void): void } } };
-  return new Promise((resolve) => held.connection.reset(resolve));
+  return new Promise((resolve) => Object(branch.link.real).reset(resolve));
 }
 
 export function untilNothingIsInDoubt(): Promise<unknown> {

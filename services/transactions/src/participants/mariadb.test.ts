@@ -3,23 +3,26 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 
-import { MariaDbBranch, type MariaDbBranchOptions } from "./mariadb-branch.ts";
+import { Link } from "./link.ts";
+import { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 
-/** The result of a commit to which the server answers with an error. */
-function commitWith(code: string): Promise<string> {
-  const query = (sql: string, callback: (error: unknown) => void) =>
-    callback(sql.startsWith("XA COMMIT") ? Object.assign(new Error(code), { code }) : null);
-  const connection = { connection: { query } };
-  const login = { isMariaDb: false, level: "READ COMMITTED", assignments: [] };
-  const limits = { lockMs: 1, idleMs: 1 };
-  const options = { connection, login, limits, tx: "q.l.1.1", participant: "stock", branches: "branches" };
-  return new MariaDbBranch(options as unknown as MariaDbBranchOptions).commit();
+/** The result of a commit in which the statement that begins with `start` gets an error. */
+function commitWith(start: string, errno: number): Promise<string> {
+  const query = (sql: string, _: unknown, callback: (error: unknown) => void) =>
+    callback(sql.startsWith(start) ? Object.assign(new Error("failed"), { errno }) : null);
+  const link = new Link({ query, unprepare() {}, on() {}, destroy() {} });
+  return new MariaDbBranch({ link, tx: "q.l.1.1", participant: "stock" } as never).commit();
 }
 
 test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {
-  assert.equal(await commitWith("ER_XAER_RMERR"), "unknown");
-  await assert.rejects(commitWith("ER_XA_RBROLLBACK"), /ER_XA_RBROLLBACK/);
+  const [duringCommit, rolledBack, lostSocket] = [1401, 1402, 45_009];
+  for (const errno of [duringCommit, lostSocket]) assert.equal(await commitWith("XA COMMIT", errno), "unknown");
+  await assert.rejects(commitWith("XA COMMIT", rolledBack), { errno: rolledBack });
+});
+
+test("a commit stands even if the session's settings cannot be restored", async () => {
+  assert.equal(await commitWith("SET", 1231), "committed");
 });
 
 test("destroy also ends a connection that is still logging in, so that it does not keep the process alive", async (t) => {

@@ -19,11 +19,14 @@ import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/le
 import { messageOf } from "@quorate/kernel";
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "mysql2/promise";
 
+import { within } from "../time.ts";
+import { beginOwn, type Database } from "./database-branch.ts";
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
-import { checkIdentity } from "./identity.ts";
-import { endOf, MariaDbBranch, xid } from "./mariadb-branch.ts";
+import { checkIdentity, otherPool } from "./identity.ts";
+import { Link } from "./link.ts";
+import { endOf, MariaDbBranch, type MariaDbSession, seconds, xid } from "./mariadb-branch.ts";
 import { cancelInMariaDb } from "./mariadb-cancel.ts";
-import { giveBack, type Login, loginOf, seconds, socketOf } from "./mariadb-session.ts";
+import { LOCK_STATE, ROW_LOCK_WAITS } from "./mariadb-locks.ts";
 import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
@@ -90,19 +93,21 @@ interface PreparedRow extends RowDataPacket {
   readonly gtrid_length: number;
 }
 
-export class MariaDbParticipant implements Participant {
+export class MariaDbParticipant implements Participant, Database {
   readonly type = "mariadb";
   /** The quoted name of the database that holds our tables. */
   readonly schema: string;
   /** The table of marker rows. */
   private readonly branches: string;
   private readonly identityQuery: string;
-  private readonly name: string;
+  readonly name: string;
   private readonly hasPassword: boolean;
   private readonly url: URL;
   private readonly identity: string | undefined;
-  /** What each connection's session was like after its login. These connections lead to the registered database. */
-  private readonly logins = new WeakMap<object, Login>();
+  /** The sockets of our own connections that have been verified to lead to the registered database. */
+  private readonly identified = new WeakSet<object>();
+  /** The sessions that may run branches. */
+  private readonly admitted = new WeakMap<object, MariaDbSession>();
   private readonly oldMarkers: OldMarkers;
   private readonly queryMs: number;
   private readonly pool: Pool;
@@ -335,48 +340,68 @@ export class MariaDbParticipant implements Participant {
     for (const connection of all?.toArray() ?? []) socketOf(connection).destroy();
   }
 
-  /** Takes a connection for a branch. Its transaction begins with its first statement. @throws ParticipantError */
-  async begin(tx: TxId, limits: BranchLimits): Promise<MariaDbBranch> {
+  async admit(link: Link, limitMs: number): Promise<void> {
+    if (this.admitted.has(link.session)) return;
+    if (link.driver === "pg") throw otherPool(this.name);
     if (!this.isChecked) await this.checkEngines();
-    this.isChecked = true;
-    const { name: participant, branches, queryMs: resetMs, cancelSession } = this;
-    const explain = (error: unknown): Error => this.explain(error);
+    this.admitted.set(link.session, await within(performance.now() + limitMs, this.describe(link)));
+  }
+
+  branchOn(link: Link, tx: TxId, limits: BranchLimits): MariaDbBranch {
+    const { name: participant, schema, cancelSession } = this;
+    const [session, explain] = [this.admitted.get(link.session)!, (error: unknown) => this.explain(error)];
+    return new MariaDbBranch({ link, tx, participant, schema, limits, explain, cancelSession, ...session });
+  }
+
+  /** Begins a branch on a connection of our own. @throws ParticipantError */
+  async begin(tx: TxId, limits: BranchLimits): Promise<MariaDbBranch> {
     try {
-      const { connection, login } = await this.connect();
-      return new MariaDbBranch({
-        connection,
-        login,
-        tx,
-        participant,
-        branches,
-        limits,
-        resetMs,
-        explain,
-        cancelSession,
-      });
+      // This check needs a connection too, and the branch may take the last one.
+      if (!this.isChecked) await this.checkEngines();
+      return await beginOwn(this, new Link((await this.connect()).connection), tx, limits);
     } catch (error) {
-      throw explain(error);
+      throw this.explain(error);
     }
   }
 
+  async mayBeWaiting(label: string): Promise<boolean> {
+    if (Number((await this.rows(ROW_LOCK_WAITS))[0]?.["Value"]) !== 0) return true;
+    const sessions = await this.rows("SHOW PROCESSLIST");
+    return sessions.some(({ Info, State }) => String(Info).startsWith(label) && LOCK_STATE.test(String(State)));
+  }
+
+  /** @throws ParticipantError if the connection leads to another database */
+  private async describe(link: Link): Promise<MariaDbSession> {
+    const { name, identity } = this;
+    const [row = []] = await link
+      .rows(`SELECT (${this.identityQuery}), version(), database(), @@autocommit`)
+      .catch((error: unknown) => (hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error)));
+    const [found, version = "", database = "", autocommit] = row;
+    if (identity !== undefined && found !== identity) {
+      // The pool is not to blame if the database at our own address was replaced too.
+      checkIdentity({ name, identity }, (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity);
+      throw otherPool(name);
+    }
+    const [check] = await link.rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'");
+    if (autocommit === "0") await link.send("COMMIT");
+    return { isMariaDb: version.includes("MariaDB"), checksSnapshots: check?.[1] === "ON", database };
+  }
+
   /**
-   * Takes a connection from the pool. On first use, verifies that it leads to the registered database, and notes its
-   * settings.
+   * Takes a connection from the pool. On first use, verifies that it leads to the registered database.
    * @throws the driver's error, or ParticipantError if the connection leads to another database
    */
-  private async connect(): Promise<{ readonly connection: PoolConnection; readonly login: Login }> {
-    const { name, identity, logins } = this;
+  private async connect(): Promise<PoolConnection> {
+    const { name, identity, identified } = this;
     const connection = await this.pool.getConnection();
     const socket = socketOf(connection.connection);
-    if (logins.has(socket)) return { connection, login: logins.get(socket)! };
+    if (identity === undefined || identified.has(socket)) return connection;
     const timer = destroyAfter(socket, CONNECT_MS);
     try {
-      if (identity !== undefined) {
-        const [rows] = await connection.query<IdentityRow[]>(this.identityQuery);
-        checkIdentity({ name, identity }, rows[0]?.identity);
-      }
-      logins.set(socket, await loginOf(connection));
-      return { connection, login: logins.get(socket)! };
+      const [rows] = await connection.query<IdentityRow[]>(this.identityQuery);
+      checkIdentity({ name, identity }, rows[0]?.identity);
+      identified.add(socket);
+      return connection;
     } catch (error) {
       connection.destroy();
       if (hasCause(error, ...NO_TABLE)) checkIdentity({ name, identity }, undefined);
@@ -392,6 +417,7 @@ export class MariaDbParticipant implements Participant {
    */
   private async checkEngines(): Promise<void> {
     const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(OTHER_ENGINES);
+    this.isChecked = other === undefined;
     if (other === undefined) return;
     const reason = `the table ${other.name} is a table of ${other.engine}, and only InnoDB keeps the locks and the rows of prepared transactions: convert it, or move it to another database`;
     throw new ParticipantError(this.name, reason);
@@ -441,7 +467,7 @@ export class MariaDbParticipant implements Participant {
     statements: readonly Statement[],
     limitMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
-    const { connection } = await this.connect();
+    const connection = await this.connect();
     const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
@@ -479,4 +505,19 @@ export class MariaDbParticipant implements Participant {
 /** @param rows - The result of {@link READ_ONLY}. */
 function isReadOnly([row]: readonly RowDataPacket[]): boolean {
   return !["0", "OFF"].includes(String(row?.["setting"]));
+}
+
+/** Resets one of our own sessions, and returns its connection to the pool. The pool's own reset has no time limit. */
+async function giveBack(connection: PoolConnection, limitMs: number): Promise<void> {
+  const timer = destroyAfter(socketOf(connection.connection), limitMs);
+  await connection.reset().then(
+    () => connection.release(),
+    () => connection.destroy(),
+  );
+  clearTimeout(timer);
+}
+
+function socketOf(connection: object): Socket {
+  // The driver's type declarations omit `stream`.
+  return (connection as { readonly stream: Socket }).stream;
 }

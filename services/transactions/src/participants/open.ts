@@ -20,8 +20,6 @@ export type OpenParticipant = ParticipantTypes[ParticipantType];
 export interface Candidate extends Omit<Registration, "identity"> {
   /** The application's `secret`, if that is a function. It cannot be registered with a cluster. */
   readonly newPassword?: PasswordFunction | undefined;
-  /** The addresses of the database's read replicas. Only the pools use them. */
-  readonly replicas?: readonly string[] | undefined;
 }
 
 /** What is needed to open a participant. If it includes an identity, every connection is verified against it. */
@@ -102,7 +100,7 @@ export async function openParticipant(
 }
 
 /** @throws ParticipantError if the driver for this type of participant is missing, or has a version that does not work */
-export function checkDriver(name: string, type: ParticipantType): void {
+function checkDriver(name: string, type: ParticipantType): void {
   const fault = packageFault(DRIVERS[type]);
   if (fault !== undefined) throw new ParticipantError(name, fault);
 }
@@ -111,7 +109,7 @@ export function checkDriver(name: string, type: ParticipantType): void {
  * Returns a function that gives the current password, which it reads again at most once a second.
  * @throws ParticipantError if the password cannot be read now
  */
-export function followSecret(participant: string, secret: string): () => string | undefined {
+function followSecret(participant: string, secret: string): () => string | undefined {
   let password = readSecret(participant, secret);
   let readMs = performance.now();
   return () => {

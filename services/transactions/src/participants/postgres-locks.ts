@@ -1,11 +1,12 @@
 /**
- * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, and the queries for a branch's
- * own locks and for the statements that it blocks.
+ * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, and the query for the
+ * statements that a branch blocks.
  */
 
 import pg from "pg";
 
-import type { BlockedStatement } from "./database-branch.ts";
+/** Returns to the role of the login until the end of the transaction. */
+export const AS_LOGIN = "SET LOCAL role TO DEFAULT";
 
 /**
  * Takes a _ticket_ (Georgakopoulos, Rusinkiewicz and Sheth, _Using tickets to enforce the serializability of
@@ -18,10 +19,6 @@ import type { BlockedStatement } from "./database-branch.ts";
  */
 export const TAKE_TICKET = "LOCK quorate_tx.identity IN EXCLUSIVE MODE";
 
-/** Returns a row if the session holds a lock that a plain read would not take. Every write takes such a lock. */
-export const HELD_LOCKS = `SELECT FROM pg_locks WHERE pid = pg_backend_pid()
-  AND locktype IN ('relation', 'advisory', 'transactionid') AND mode NOT IN ('AccessShareLock', 'SIReadLock') LIMIT 1`;
-
 /**
  * Returns the arguments that name a transaction's claim (see `ResourceBranch.claim`) as an advisory lock. The first
  * number spells "quor", and keeps our locks apart from the application's. Claims are shared locks, so two transactions
@@ -33,35 +30,14 @@ export function claimKey(tx: string): string {
 
 /**
  * Lists the statements that wait behind this session. It first clears the statistics snapshot, because within a
- * transaction the server would keep returning its first list of sessions.
+ * transaction the server would keep returning its first list of sessions. The application's role may not be allowed to see
+ * the statements, so the query leaves that role within a savepoint.
  */
-const BLOCKED = `SELECT pg_stat_clear_snapshot();
+export const BLOCKED: string = `SAVEPOINT quorate_probe; ${AS_LOGIN}; SELECT pg_stat_clear_snapshot();
   WITH RECURSIVE waits AS (
     SELECT pid, query, pg_blocking_pids(pid) AS blockers FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'Lock'
   ), behind AS (
     SELECT pg_backend_pid() AS pid, '' AS query
     UNION SELECT waits.pid, waits.query FROM waits JOIN behind ON behind.pid = ANY(blockers)
-  ) SELECT query FROM behind`;
-/**
- * SQL that switches to the login role before we query for blocked statements, because the application's role may not be
- * allowed to see them. Rolling back to the savepoint restores the role, and keeps an error from aborting the
- * transaction.
- */
-const ENTER = "SAVEPOINT quorate_probe; SET LOCAL ROLE NONE";
-const LEAVE = "ROLLBACK TO quorate_probe; RELEASE quorate_probe";
-
-/** Returns the statements that wait for this idle session's locks, either directly or queued behind other waiters. */
-export async function blockedStatements(client: pg.ClientBase): Promise<readonly BlockedStatement[]> {
-  if (client.getTransactionStatus() !== "T") return [];
-  try {
-    // For several statements the driver returns an array, which its types do not declare.
-    const results = [await client.query<{ query: string }>(`${ENTER}; ${BLOCKED}; ${LEAVE}`)];
-    return results
-      .flat()
-      .at(-3)!
-      .rows.map(({ query }) => ({ text: query, isCertain: true }));
-  } catch {
-    await client.query(LEAVE);
-    return [];
-  }
-}
+  ) SELECT query FROM behind;
+  ROLLBACK TO quorate_probe; RELEASE quorate_probe`;

@@ -11,6 +11,7 @@ import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { type DistributedTransaction, Transactions } from "../client/index.ts";
+import { addressOf, type Orders, PooledClient, send } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
@@ -18,7 +19,7 @@ const server = new PostgresServer();
 const alice = new Account(100);
 const limits = { lockMs: 1000, idleMs: 5000 };
 let manager: Manager;
-let transactions: Transactions;
+let transactions: Transactions<Orders>;
 let participant: PostgresParticipant;
 
 before(async () => {
@@ -29,7 +30,7 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Orders>({ orders: addressOf(server) }, { endpoints: [manager.endpoint] });
   participant = new PostgresParticipant({ name: "orders", url, password, connections: 4 });
   await query("CREATE TABLE items (name text PRIMARY KEY, count int)");
 });
@@ -82,11 +83,8 @@ test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an er
 
   const work = transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
-    await tx
-      .postgres("orders")
-      .query("SELECT 1/0")
-      .catch(() => {});
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("SELECT 1/0").catch(() => {});
   });
   await assert.rejects(work, /current transaction is aborted/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
@@ -95,10 +93,7 @@ test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an er
 test("a transaction that the application has ended itself is not regarded as prepared", async () => {
   const work = transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    await tx
-      .postgres("orders")
-      .query("ROLLBACK")
-      .catch(() => {});
+    await tx.orders.query("ROLLBACK").catch(() => {});
   });
   await assert.rejects(work, /the application has ended the transaction/);
   assert.equal(alice.balance, 100);
@@ -131,7 +126,7 @@ test("a prepared transaction that waits for a missing standby cannot be rolled b
   const work = transactions.run(
     async (tx) => {
       await tx.http("alice").add(-1);
-      await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
+      await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
     },
     { timeoutMs: 1000 },
   );
@@ -170,9 +165,9 @@ test("a prepare or commit succeeds with a warning if its wait for the standby is
 test("a serializable reader fails after a restart until recovery has ended the transaction", async () => {
   const tx = manager.newTx(4000);
   const branch = await participant.begin(tx, limits);
-  await branch.query("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
-  await branch.query("SELECT sum(count) FROM items");
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
+  await send(branch, "SELECT sum(count) FROM items");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   branch.abandon();
   await server.kill();
@@ -186,7 +181,7 @@ test("a serializable reader fails after a restart until recovery has ended the t
 test("a database that restarts between prepare and commit commits", async () => {
   const tx = manager.newTx();
   const branch = await participant.begin(tx, limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   await server.kill();
   await server.start();
@@ -201,7 +196,7 @@ test("a database that restarts between prepare and commit commits", async () => 
 
 test("a transaction with no other participant commits in one phase, and its marker row is the decision", async () => {
   const { tx } = await transactions.commit(async (tx) => {
-    await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   });
   assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
@@ -210,10 +205,10 @@ test("a transaction with no other participant commits in one phase, and its mark
 test("a query for the outcome of a one-phase commit aborts it unless it has committed", async () => {
   const [done, late] = [manager.newTx(), manager.newTx()];
   const first = await participant.begin(done, limits);
-  await first.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(first, "INSERT INTO items VALUES ('lamp', 1)");
   assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
   const second = await participant.begin(late, limits);
-  await second.query("INSERT INTO items VALUES ('chair', 1)");
+  await send(second, "INSERT INTO items VALUES ('chair', 1)");
   assert.equal(await participant.decide(late), "aborted");
   await assert.rejects(second.commit(), /duplicate key/);
   await second.settle("aborted");
@@ -225,7 +220,7 @@ test("a query for the outcome of a one-phase commit aborts it unless it has comm
 test("a database that is killed while it commits in one phase commits once", async () => {
   let restarted: Promise<void> | undefined;
   await transactions.run(async (tx) => {
-    await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
     restarted ??= server.kill().then(() => server.start());
   });
   await restarted;
@@ -233,9 +228,9 @@ test("a database that is killed while it commits in one phase commits once", asy
 });
 
 test("a database decides for the other participants if the application requests it", async () => {
-  const work = async (tx: DistributedTransaction): Promise<void> => {
+  const work = async (tx: DistributedTransaction<Orders>): Promise<void> => {
     await tx.http("alice").add(-10);
-    await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   };
   const result = await transactions.commit(work, { decidedBy: "orders" });
   assert.deepEqual([result.pending, await countItems(), alice.balance], [[], 1, 90]);
@@ -262,9 +257,9 @@ test("recovery gets the outcome of a failed client's transaction from the databa
 test("a decision survives a crash of a database with synchronous_commit=off", async () => {
   await server.stop();
   await server.start(["synchronous_commit=off", "wal_writer_delay=10s"]);
-  const work = async (tx: DistributedTransaction): Promise<void> => {
+  const work = async (tx: DistributedTransaction<Orders>): Promise<void> => {
     await tx.http("alice").add(-10);
-    await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   };
   await transactions.run(work, { decidedBy: "orders" });
   await server.kill();
@@ -290,8 +285,8 @@ test("a branch that sets a role and a search path is prepared as the user of the
     const tx = manager.newTx();
     const branch = await app.begin(tx, limits);
     try {
-      await branch.query(`SET ${scope} ROLE tenant; SET ${scope} search_path = tenant`);
-      await branch.query("INSERT INTO notes VALUES (1)");
+      await send(branch, `SET ${scope} ROLE tenant; SET ${scope} search_path = tenant`);
+      await send(branch, "INSERT INTO notes VALUES (1)");
       await branch.prepare();
     } finally {
       branch.abandon();
@@ -306,13 +301,13 @@ test("neither COMMIT nor a query after ROLLBACK commits a part of a transaction"
   const run = (...texts: readonly string[]) => {
     return transactions.run(async (tx) => {
       await tx.http("alice").add(-1);
-      for (const text of texts) await tx.postgres("orders").query(text);
+      for (const text of texts) await tx.orders.query(text);
     });
   };
   const insert = "INSERT INTO items VALUES ('lamp', 1)";
   await assert.rejects(run("BEGIN", insert, "/* a library */ commit"), /COMMIT is refused/);
-  await assert.rejects(run("ROLLBACK", insert), /the application has ended the transaction/);
-  await assert.rejects(run(insert, "ROLLBACK AND CHAIN"), /the application has ended the transaction/);
+  await assert.rejects(run("ROLLBACK", insert), /the transaction has ended/);
+  await assert.rejects(run(insert, "ROLLBACK AND CHAIN"), /ROLLBACK is refused/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
   await run("SAVEPOINT s", insert, "ROLLBACK TO s", insert);
   assert.deepEqual([await countItems(), alice.balance], [1, 99]);
@@ -323,8 +318,8 @@ test("no form of COMMIT or PREPARE TRANSACTION ends a branch alone", async () =>
   const insert = "INSERT INTO items VALUES ('lamp', 1)";
   const run = (text: string) => {
     return transactions.run(async (tx) => {
-      await tx.postgres("orders").query(insert);
-      await tx.postgres("orders").query(text);
+      await tx.orders.query(insert);
+      await tx.orders.query(text);
     });
   };
   const texts = ["SELECT 1; COMMIT", "; END", "/* /* a */ b */ COMMIT AND CHAIN", "CALL finish()"];
@@ -338,7 +333,7 @@ test("no form of COMMIT or PREPARE TRANSACTION ends a branch alone", async () =>
 
 test("several statements may contain words like COMMIT if none of them ends the transaction", async () => {
   await transactions.run(async (tx) => {
-    await tx.postgres("orders").query(`
+    await tx.orders.query(`
       INSERT INTO items VALUES ('the end; commit', CASE WHEN true THEN 1 END);
       DO $$ BEGIN INSERT INTO items VALUES ('lamp', 1); END $$;
       SAVEPOINT s; DELETE FROM items; ROLLBACK TO s; RELEASE s`);
@@ -348,24 +343,27 @@ test("several statements may contain words like COMMIT if none of them ends the 
 
 test("a query may have the options of the driver, as Drizzle passes them, and is checked too", async () => {
   await transactions.run(async (tx) => {
-    const orders = tx.postgres("orders");
+    const orders = tx.orders;
     const { rows } = await orders.query({ text: "SELECT $1::int", rowMode: "array" }, [7]);
     assert.deepEqual(rows, [[7]]);
-    await assert.rejects(orders.query({ text: "commit" }), /COMMIT is refused/);
   });
+  await assert.rejects(
+    transactions.run(({ orders }) => orders.query({ text: "end" })),
+    /END is refused/,
+  );
 });
 
 test("a query that is queued behind a ROLLBACK does not commit alone", async () => {
   const work = transactions.run((tx) => {
     const texts = ["ROLLBACK", "INSERT INTO items VALUES ('lamp', 1)"];
-    return Promise.all(texts.map((text) => tx.postgres("orders").query(text)));
+    return Promise.all(texts.map((text) => tx.orders.query(text)));
   });
-  await assert.rejects(work, /the application has ended the transaction/);
+  await assert.rejects(work, /the transaction has ended/);
   assert.equal(await countItems(), 0);
 });
 
 test("a run that fails on the rows of another run with its key returns that commit", async () => {
-  const work = (tx: DistributedTransaction) => tx.postgres("orders").query("INSERT INTO items VALUES ('a', 1)");
+  const work = (tx: DistributedTransaction<Orders>) => tx.orders.query("INSERT INTO items VALUES ('a', 1)");
   let other: string | undefined;
   const { tx } = await transactions.commit(
     async (tx) => {
@@ -377,21 +375,6 @@ test("a run that fails on the rows of another run with its key returns that comm
   assert.deepEqual([tx, await countItems()], [other, 1]);
 });
 
-test("a reused connection has no temporary table or cursor of an earlier branch", async (t) => {
-  const { url, password } = server;
-  const single = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
-  t.after(() => single.close());
-  for (let round = 0; round < 2; round++) {
-    const branch = await single.begin(manager.newTx(), limits);
-    try {
-      await branch.query("CREATE TEMP TABLE items (); DECLARE c CURSOR WITH HOLD FOR SELECT 1");
-      assert.equal(await branch.commit(), "committed");
-    } finally {
-      branch.abandon();
-    }
-  }
-});
-
 test("a reused connection keeps the role that its address sets", async (t) => {
   await query("CREATE ROLE limited; GRANT ALL ON quorate_tx.branches TO limited");
   const [url, { password }] = [`${server.url}?options=-c%20role%3Dlimited`, server];
@@ -399,17 +382,17 @@ test("a reused connection keeps the role that its address sets", async (t) => {
   t.after(() => single.close());
   for (let round = 0; round < 2; round++) {
     const branch = await single.begin(manager.newTx(), limits);
-    const { rows } = await branch.query("SELECT current_user");
+    const rows = await branch.link.rows("SELECT current_user");
     await branch.prepare();
     await branch.settle("aborted");
-    assert.deepEqual(rows, [{ current_user: "limited" }]);
+    assert.deepEqual(rows, [["limited"]]);
   }
 });
 
 test("a standby lists no prepared transactions, and their branches stay pending until its promotion", async () => {
   const tx = manager.newTx();
   const branch = await participant.begin(tx, limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   branch.abandon();
   await server.stop();
@@ -424,7 +407,8 @@ test("a standby lists no prepared transactions, and their branches stay pending 
     const single = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
     const session = async (): Promise<unknown> => {
       const reader = await single.begin(manager.newTx(), limits);
-      const { rows } = await reader.query("SELECT pg_backend_pid()");
+      const rows = await reader.link.rows("SELECT pg_backend_pid()::text");
+      await assert.rejects(send(reader, "DELETE FROM items"), { code: "25006" });
       await reader.settle("aborted");
       return rows;
     };
@@ -469,11 +453,4 @@ test("a wrong password is refused at the registration", async () => {
   const { url } = server;
   const registration = { name: "broken", type: "postgres", url } as const;
   assert.match(await manager.register(registration, "wrong"), /broken: the password is wrong/);
-});
-
-test("a rollback does not wait for a cursor that the application has left open", async () => {
-  const branch = await participant.begin(manager.newTx(), limits);
-  const cursor = { submit() {}, handleError() {} };
-  await branch.submit(cursor, "SELECT 1");
-  await branch.settle("aborted");
 });

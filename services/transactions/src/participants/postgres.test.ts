@@ -3,7 +3,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { test, type TestContext } from "node:test";
 
-import { factsOf, limitsOf } from "./postgres-session.ts";
+import { PostgresBranch } from "./postgres-branch.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 /** A message of the server, in the protocol of PostgreSQL. */
@@ -34,22 +34,21 @@ test("a server that fails right after the login does not end the process", async
   await assert.rejects(orders.inDoubt("l"), { name: "ParticipantError" });
 });
 
-const limitsAt = (row: object) => {
-  const facts = factsOf(
-    { level: "read committed", lock: "0", idle: "0", version: "120001", deferred: null, ...row },
-    1,
-  );
-  return limitsOf(facts, { lockMs: 5000, idleMs: 60_000 }).join();
-};
+/** Returns the requests that begin a branch in a session with these lock and idle timeouts. */
+async function beginning(hasUserTimeout: boolean, lock = "0", idle = "0"): Promise<readonly string[]> {
+  const sent: string[] = [];
+  const send = async (sql: string) => (sent.push(sql), [[lock], [idle]]);
+  const options = { link: { send, rows: send }, hasUserTimeout, limits: { lockMs: 5000, idleMs: 90_000 } };
+  await new PostgresBranch(options as never).begin("BEGIN");
+  return sent;
+}
 
-test("a branch sets tcp_user_timeout only on servers that have this setting", () => {
-  assert.match(limitsAt({}), /tcp_user_timeout = 60000/);
-  const old = limitsAt({ version: "110022" });
-  assert.match(old, /tcp_keepalives_idle = 60/);
-  assert.doesNotMatch(old, /tcp_user_timeout/);
+test("a branch sets tcp_user_timeout only on servers that have this setting", async () => {
+  assert.match((await beginning(true)).join(), /tcp_user_timeout = 90000/);
+  assert.doesNotMatch((await beginning(false)).join(), /tcp_user_timeout/);
 });
 
-test("a branch replaces only those limits of the server that are longer than its own", () => {
-  assert.doesNotMatch(limitsAt({ lock: "200", idle: "1000" }), /lock_timeout|idle_in/);
-  assert.match(limitsAt({ lock: "6000", idle: "61000" }), /lock_timeout = 5000.*idle_in\w+ = 60000/);
+test("a branch replaces only those limits of the server that are longer than its own", async () => {
+  assert.match((await beginning(true, "200ms", "1min"))[1]!, /lock_timeout = '200ms'.*idle_in\w+ = '1min'/);
+  assert.equal((await beginning(true, "6s", "1d")).length, 1);
 });

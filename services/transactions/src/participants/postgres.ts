@@ -14,14 +14,18 @@ import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/le
 import { messageOf } from "@quorate/kernel";
 import pg from "pg";
 
+import { within } from "../time.ts";
+import { beginOwn, type Database } from "./database-branch.ts";
 import { lossWarning } from "./durability.ts";
-import { checkIdentity } from "./identity.ts";
+import { checkIdentity, otherPool } from "./identity.ts";
+import { Link } from "./link.ts";
 import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
   CannotPrepare,
   codeOf,
   hasCause,
+  NO_TABLE,
   type Participant,
   ParticipantError,
   type ParticipantOptions,
@@ -29,9 +33,8 @@ import {
   withPassword,
 } from "./participant.ts";
 import { usePgPassword } from "./passwords.ts";
-import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
-import { claimKey } from "./postgres-locks.ts";
-import { FACTS, factsOf, limitsOf, type SessionFacts } from "./postgres-session.ts";
+import { endOf, obstacleToPrepare, PostgresBranch, type PostgresSession, resultWithin } from "./postgres-branch.ts";
+import { AS_LOGIN, claimKey } from "./postgres-locks.ts";
 import { POSTGRES_SCHEMA, schemaError, schemaStatements } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -57,8 +60,9 @@ const WRITABLE =
 const READ_LOCK_MS = 2000;
 /** Makes a statement read marker rows in the order of their keys. The planner would often read the whole table for a batch. */
 const BY_KEY = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
-/** How long the facts about a session are trusted. A migration or a reload of the configuration may change them. */
-const FACTS_MS = 10_000;
+/** Describes a session. All columns are text, because the application may have replaced the driver's parsers. */
+const SESSION = `${AS_LOGIN}; SELECT (${IDENTITY}), current_user::text, pg_backend_pid()::text,
+  current_setting('server_version_num')`;
 const CONNECT_MS = 5000;
 
 /** Remedies by SQLSTATE. */
@@ -75,11 +79,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
 
-export class PostgresParticipant implements Participant {
+export class PostgresParticipant implements Participant, Database {
   readonly type = "postgres";
   /** The schema of our tables. */
   readonly schema: string = POSTGRES_SCHEMA;
-  private readonly name: string;
+  readonly name: string;
   private readonly url: string;
   private readonly identity: string | undefined;
   /** Connections that have been verified to lead to the registered database. */
@@ -89,8 +93,10 @@ export class PostgresParticipant implements Participant {
   private readonly pool: pg.Pool;
   /** All connections with an open socket, including those that the pool has already removed. */
   private readonly clients = new Set<pg.Client>();
-  /** What each connection's session was like when a branch last asked, and when that was by `performance.now`. */
-  private readonly facts = new WeakMap<object, { readonly facts: SessionFacts; readonly atMs: number }>();
+  /** The sessions that may run branches. */
+  private readonly admitted = new WeakMap<object, PostgresSession>();
+  /** The roles whose prepared transactions our own user can end. */
+  private readonly owners = new Set<string>();
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
@@ -249,29 +255,56 @@ export class PostgresParticipant implements Participant {
     for (const client of this.clients) client.connection.stream.destroy();
   }
 
-  /** Takes a connection for a branch. Its transaction usually begins with its first statement. @throws ParticipantError */
+  async admit(link: Link, limitMs: number): Promise<void> {
+    if (this.admitted.has(link.session)) return;
+    if (link.driver !== "pg") throw otherPool(this.name);
+    const [row = []] = await within(performance.now() + limitMs, link.rows(SESSION)).catch((error: unknown) =>
+      hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error),
+    );
+    const [identity, role = "", pid, version] = row;
+    if (this.identity !== undefined && identity !== this.identity) {
+      // The pool is not to blame if the database at our own address was replaced too.
+      const [own] = await this.rows<{ identity: string }>(IDENTITY);
+      checkIdentity({ name: this.name, identity: this.identity }, own?.identity);
+      throw otherPool(this.name);
+    }
+    if (!this.identified.has(link.session) && !this.owners.has(role)) await this.checkOwner(role);
+    const isPooled = Number(pid) !== Reflect.get(link.real, "processID");
+    this.admitted.set(link.session, { isPooled, hasUserTimeout: Number(version) >= 120_000 });
+  }
+
+  branchOn(link: Link, tx: TxId, limits: BranchLimits): PostgresBranch {
+    const explain = (error: unknown) => this.explain(error);
+    return new PostgresBranch({
+      link,
+      tx,
+      participant: this.name,
+      limits,
+      explain,
+      ...this.admitted.get(link.session)!,
+    });
+  }
+
+  /** Begins a branch on a connection of our own. @throws ParticipantError */
   async begin(tx: TxId, limits: BranchLimits): Promise<PostgresBranch> {
-    let client: pg.PoolClient | undefined;
     try {
-      client = await this.pool.connect();
-      if (!this.identified.has(client)) await this.identify(client);
-      let known = this.facts.get(client);
-      if (known === undefined || known.atMs + FACTS_MS < performance.now()) {
-        const { rows } = await resultWithin(client, FACTS, limits.idleMs);
-        this.facts.set(
-          client,
-          (known = { facts: factsOf(rows[0]!, Reflect.get(client, "processID")), atMs: performance.now() }),
-        );
-      }
-      // A pooler assigns its server connection only at `BEGIN`. That wait must happen here, where waits.ts watches it.
-      if (known.facts.isPooled)
-        await resultWithin(client, ["BEGIN", ...limitsOf(known.facts, limits)].join("; "), limits.idleMs);
-      const [branch, explain] = [branchId(tx, this.name), (error: unknown) => this.explain(error)];
-      return new PostgresBranch({ client, branch, facts: known.facts, limits, resetMs: this.queryMs, explain });
+      return await beginOwn(this, new Link(await this.connect()), tx, limits);
     } catch (error) {
-      client?.release(true);
       throw this.explain(error);
     }
+  }
+
+  async mayBeWaiting(label: string): Promise<boolean> {
+    const text = `SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '${label}%'`;
+    return (await this.rows(text)).length > 0;
+  }
+
+  private async checkOwner(role: string): Promise<void> {
+    const mayEnd = `SELECT WHERE current_user = ${pg.escapeLiteral(role)} OR current_setting('is_superuser') = 'on'`;
+    if ((await this.rows(mayEnd)).length > 0) return void this.owners.add(role);
+    throw this.error(
+      `the pool of its ORM logs in as ${role}, and only that role could finish its transactions after a crash: use the same role in its url`,
+    );
   }
 
   /** @throws the driver's error, or ParticipantError if the connection leads to another database */

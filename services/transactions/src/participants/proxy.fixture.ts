@@ -5,8 +5,7 @@ import type { TestContext } from "node:test";
 
 import { TcpProxy } from "@quorate/testkit/proxy";
 
-import type { OpenParticipant } from "./open.ts";
-import { answerOf, type Branch, type Participant } from "./participant.ts";
+import { answerOf, type Participant } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
 export interface Proxy {
@@ -46,19 +45,4 @@ export async function assertReplacesConnections(participant: Participant, hang: 
     await assert.rejects(answerOf("test", call()), isTemporary);
     assert.deepEqual(await list(), []);
   }
-}
-
-/** Checks that a connection is replaced if it hangs in the reset after a branch. */
-export async function assertReplacesBranchConnections(
-  participant: OpenParticipant,
-  hangAt: Proxy["hangAt"],
-  reset: string,
-): Promise<void> {
-  const begin = (random: string, idleMs: number) => {
-    return answerOf<Branch>("test", participant.begin(`q.l.1.${random}`, { lockMs: 1, idleMs }));
-  };
-  const branch = await begin("b", 5000);
-  hangAt(reset);
-  await branch.settle("aborted");
-  await (await begin("c", 5000)).settle("aborted");
 }

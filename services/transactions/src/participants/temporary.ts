@@ -7,9 +7,6 @@ import { codeOf, ParticipantError } from "./participant.ts";
 /** The error with which an attempt gives up and rolls back, because it may be part of a deadlock across databases. */
 export class Yielded extends ParticipantError {}
 
-/** The error with which an attempt ends, so that the work runs again with a branch at another isolation level. */
-export class Restart extends ParticipantError {}
-
 const CODES = new Set([
   // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start, too many connections.
   "40001",
@@ -31,6 +28,9 @@ const CODES = new Set([
   "ER_SERVER_SHUTDOWN",
   "ER_CONNECTION_KILLED",
   "PROTOCOL_CONNECTION_LOST",
+  "ER_SOCKET_UNEXPECTED_CLOSE",
+  "ER_CMD_CONNECTION_CLOSED",
+  "ER_GET_CONNECTION_TIMEOUT",
   "ECONNREFUSED",
   "ECONNRESET",
   "EPIPE",
@@ -48,8 +48,10 @@ export function isTemporary(error: unknown): boolean {
   // former names the routine that has raised the error.
   const isConnection = code.startsWith("08") && !(code === "08P01" && Object(error).routine !== undefined);
   if (CODES.has(code) || isConnection || LOST.test(messageOf(error))) return true;
-  if (error instanceof Yielded || error instanceof Restart || lacksPreparedSlot(error)) return true;
-  return isError(error) && error.cause !== undefined && isTemporary(error.cause);
+  if (error instanceof Yielded || lacksPreparedSlot(error)) return true;
+  // The pool of Sequelize calls the cause of its errors `parent`.
+  const cause: unknown = isError(error) ? (error.cause ?? Reflect.get(error, "parent")) : undefined;
+  return cause !== undefined && isTemporary(cause);
 }
 
 /**

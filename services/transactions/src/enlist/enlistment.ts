@@ -1,0 +1,195 @@
+/**
+ * Makes one ordinary transaction of the application's ORM a branch of a distributed transaction.
+ *
+ * We call the ORM's own transaction function, and replace three of the statements that it sends. `BEGIN` begins the
+ * branch, and `ROLLBACK` rolls it back. `COMMIT` is the branch's vote, and is answered only when all databases have
+ * committed. So the ORM's flushes, savepoints and hooks need no code of ours.
+ */
+
+import { QuorateError } from "@quorate/calls";
+import { messageOf } from "@quorate/kernel";
+
+import { ended } from "../client/aborted.ts";
+import type { Transaction } from "../client/transaction.ts";
+import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
+import { type Callback, Link } from "../participants/link.ts";
+import { ParticipantError } from "../participants/participant.ts";
+import { Lease, type LeaseHolder, type Route } from "./lease.ts";
+import type { Adapter } from "./orm.ts";
+import { type Lender, scopes } from "./pools.ts";
+
+const BEGIN = /^\s*(BEGIN|START TRANSACTION)\b/i;
+/** Matches a plain `COMMIT` or `ROLLBACK`. A tracer may have appended a comment. */
+const END = /^\s*(?:(COMMIT)|ROLLBACK)[\s;]*(?:\/\*[^*]*\*\/[\s;]*)?$/i;
+const PLAIN: Route = { type: "plain" };
+const NO_BEGIN =
+  "its ORM has begun no transaction on the enlisted pool: call run() outside any other transaction, such as that of @Transactional(), and enlist the pool that the ORM uses";
+const ENDED_EARLY =
+  "the application has ended the transaction: return from the function to commit, or throw to roll back";
+
+export class Enlistment implements LeaseHolder {
+  readonly name: string;
+  readonly lender: Lender;
+  /** Is set by the ORM's `BEGIN`. */
+  branch: DatabaseBranch | undefined;
+  /** Resolves when the ORM's transaction function has returned, after its hooks. */
+  ended: Promise<void> | undefined;
+  state: "opening" | "active" | "voted" | "rolledBack" = "opening";
+  private readonly tx: Transaction;
+  private readonly database: Database;
+  private readonly adapter: Adapter<unknown, unknown>;
+  /** The lease on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
+  private leased: Lease | undefined;
+  /** The number of the application's queries that have no result yet, not counting streams. */
+  private queries = 0;
+  /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
+  private isAnswered = false;
+
+  constructor(tx: Transaction, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
+    this.name = database.name;
+    this.tx = tx;
+    this.database = database;
+    this.adapter = adapter;
+    this.lender = lender;
+  }
+
+  /** Opens the ORM's transaction, and calls `onOpen` within it. It stays open until the application's function has ended. */
+  open(options: unknown, onOpen: (handle: unknown) => void): void {
+    this.ended = scopes.run({ tx: this.tx, enlistment: this }, () => this.transact(options, onOpen));
+  }
+
+  /** Whether a connection that this pool lends now may become the branch's. */
+  isWaitingFor(pool: Lender): boolean {
+    return pool === this.lender && this.leased === undefined;
+  }
+
+  /** Puts a connection behind a lease, once it is known to lead to the participant's database. */
+  async lease(taken: Promise<unknown>, giveBack: (real: unknown) => unknown): Promise<unknown> {
+    let lease: Lease | undefined;
+    try {
+      lease = new Lease(new Link(await taken), this, giveBack);
+      // The check must precede the ORM's statements, because in MySQL a query would use up a `SET TRANSACTION`.
+      if (!this.tx.isClosed) await this.database.admit(lease.link, this.tx.limits.idleMs);
+      return lease.connection;
+    } catch (error) {
+      lease?.link.destroy();
+      lease?.release();
+      throw this.failWith(error);
+    }
+  }
+
+  route(lease: Lease, sql: string, isStream: boolean): Route {
+    const { tx, branch } = this;
+    if (lease !== this.leased || branch === undefined) {
+      // If the attempt has failed while it waited for the pool, the ORM gets an ordinary transaction to roll back.
+      const begins = this.leased === undefined && !tx.isClosed && BEGIN.test(sql);
+      if (begins) return { type: "answered", answer: this.begin(lease, sql) };
+      return isStream ? PLAIN : { type: "watched", label: "", onEnd: (error) => error && this.onError(error) };
+    }
+    // The ORM's hooks may use the connection after the transaction. What is left of the application's function may not.
+    const isOrms = scopes.getStore()?.enlistment === this;
+    if (this.isAnswered && isOrms && !lease.isReleased && branch.isReusable) return PLAIN;
+    const end = END.exec(sql);
+    if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isOrms) };
+    if (this.state !== "active" || tx.isClosed || lease.isReleased) return { type: "refused", error: ended() };
+    const error = branch.objectionTo(sql);
+    if (error !== undefined) return { type: "refused", error };
+    return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, sql, isStream) };
+  }
+
+  onError(error: unknown): void {
+    if (!this.tx.isClosed) this.tx.noteFailure(this.name, error, 0);
+  }
+
+  onRelease(lease: Lease): void {
+    if (lease === this.leased && !this.branch?.isReusable) lease.link.destroy();
+  }
+
+  /** Is called when the application's function uses the pool and not its handle. Returns an error if it must not. */
+  onBypass(): Error | undefined {
+    const { tx } = this;
+    // The function goes on after a timeout, when its library has forgotten the transaction. Its writes would commit alone.
+    if (tx.hasAborted && this.adapter.isAmbient) return ended();
+    if (!tx.job.isStrict || tx.hasCommitted) return undefined;
+    const reason = `a query has bypassed the handle of ${this.name}, and would commit alone: use the handle, or wrap the query in transactions.outside()`;
+    return this.failWith(new QuorateError("refused", reason));
+  }
+
+  private async transact(options: unknown, onOpen: (handle: unknown) => void): Promise<void> {
+    const { tx, adapter } = this;
+    const work = async (handle: unknown): Promise<void> => {
+      tx.checkOpen();
+      if (this.state !== "active") throw this.failWith(NO_BEGIN);
+      onOpen(handle);
+      await tx.worked.promise;
+      if (adapter.votesEarly) await this.vote();
+    };
+    try {
+      await adapter.open(work, options);
+      if (this.state !== "voted") this.failWith(this.state === "opening" ? NO_BEGIN : ENDED_EARLY);
+    } catch (error) {
+      tx.onThrown(error);
+    }
+    // Some ORMs keep their connection for ever if `BEGIN` or one of their hooks fails.
+    this.leased?.release();
+  }
+
+  private async begin(lease: Lease, sql: string): Promise<void> {
+    const { tx, name } = this;
+    this.leased = lease;
+    this.branch = this.database.branchOn(lease.link, tx.idAt(name), tx.limits);
+    tx.branches.set(name, Promise.resolve(this.branch));
+    try {
+      await this.branch.begin(sql);
+    } catch (error) {
+      throw this.failWith(error);
+    }
+    if (this.state === "opening") this.state = "active";
+  }
+
+  /** Answers a `COMMIT` or a `ROLLBACK`. The latter never fails, because its error would hide the one that has caused it. */
+  private async end(branch: DatabaseBranch, isCommit: boolean, isOrms: boolean): Promise<void> {
+    if (isCommit) await this.vote();
+    else if (this.state === "voted") await this.tx.decided.promise.catch(() => {});
+    else {
+      this.state = "rolledBack";
+      await branch.settle("aborted").catch(() => {});
+    }
+    this.isAnswered ||= isOrms;
+  }
+
+  /** Agrees to the commit, and waits for it. */
+  private vote(): Promise<void> {
+    const { tx } = this;
+    if (this.state === "voted") return tx.decided.promise;
+    const isLost = this.leased?.isReleased === true;
+    if (this.state !== "active" || isLost || !tx.hasReturned) throw this.failWith(ENDED_EARLY);
+    if (this.queries > 0) throw this.failWith("the function has returned before its query has ended: await each query");
+    this.state = "voted";
+    tx.onVote();
+    return tx.decided.promise;
+  }
+
+  /** Notes that one of the application's statements begins, and returns the function to call at its end. */
+  private watch(branch: DatabaseBranch, sql: string, isStream: boolean): Callback {
+    const { tx, name } = this;
+    const startMs = performance.now();
+    if (!isStream) this.queries++;
+    tx.waits.start(this.database, branch);
+    return (error, result) => {
+      if (!isStream) this.queries--;
+      tx.waits.end(branch);
+      branch.onResult(error, result);
+      if (tx.isClosed) return;
+      if (error) tx.noteFailure(name, error, performance.now() - startMs);
+      else tx.hooks.onStatement(name, sql);
+    };
+  }
+
+  /** Fails the attempt, unless it has failed already, and returns the error. */
+  private failWith(cause: unknown): Error {
+    const error = cause instanceof QuorateError ? cause : new ParticipantError(this.name, messageOf(cause), cause);
+    this.tx.interrupt(error);
+    return error;
+  }
+}

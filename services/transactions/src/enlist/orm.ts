@@ -1,0 +1,54 @@
+/** What `run` needs to know about an ORM, and the types that follow from it. */
+
+import type { Lender } from "./pools.ts";
+
+/** Opens a transaction, calls `work` with its handle, and commits when that resolves or rolls back when it rejects. */
+type Open<Handle, Options> = (work: (handle: Handle) => Promise<void>, options?: Options) => PromiseLike<unknown>;
+
+/** @internal */
+export interface Adapter<Handle, Options> {
+  /** Finds the ORM's pool. Each attempt asks again, because an ORM may create its pool late, or replace it. */
+  lender(): Lender | Promise<Lender>;
+  readonly open: Open<Handle, Options>;
+  /** Whether queries find their transaction through the async context, and use the pool if there is none. */
+  readonly isAmbient?: boolean;
+  /** Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that failed. */
+  readonly votesEarly?: boolean;
+}
+
+/**
+ * Your ORM or pool as a participant's `orm`. You get one from a function such as `fromDrizzle`. `Handle` is the ORM's
+ * transaction object, and `Options` is what the `with` option of `run` can pass to the ORM.
+ */
+export class Orm<out Handle = unknown, in Options = never> {
+  /** @internal */
+  readonly adapter: Adapter<Handle, Options>;
+  /** Exists only for the compiler, which reads the two types from it. */
+  declare readonly types?: (options: Options) => Handle;
+
+  /** @internal */
+  constructor(adapter: Adapter<Handle, Options>) {
+    this.adapter = adapter;
+  }
+
+  /**
+   * Lets another library open the transaction on the same pool, such as one that provides `@Transactional()`.
+   * @param open - Must begin a new transaction, call `work` with its handle, and end the transaction when `work` has ended.
+   * @throws TypeError unless `open` is a function
+   * @example
+   * fromTypeOrm(dataSource).openWith((work) => txHost.withTransaction(() => work(txHost.tx)));
+   */
+  openWith<OwnHandle = Handle, OwnOptions = never>(open: Open<OwnHandle, OwnOptions>): Orm<OwnHandle, OwnOptions> {
+    if (typeof open !== "function") throw new TypeError("openWith needs a function that opens a transaction");
+    return new Orm({ ...this.adapter, open, isAmbient: true });
+  }
+}
+
+/** The names of the participants that have an `orm`. */
+export type OrmName<Participants> = {
+  [Name in keyof Participants]: Participants[Name] extends { readonly orm: Orm } ? Name & string : never;
+}[keyof Participants];
+
+export type HandleOf<Address> = Address extends { readonly orm: Orm<infer Handle> } ? Handle : never;
+
+export type OptionsOf<Address> = Address extends { readonly orm: Orm<unknown, infer Options> } ? Options : never;

@@ -1,0 +1,107 @@
+/**
+ * Wraps the method with which the application's pool lends a connection. While `run` opens an ORM's transaction, that ORM
+ * gets its connection behind a lease. Every other caller gets the plain connection.
+ */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { Transaction } from "../client/transaction.ts";
+import type { Enlistment } from "./enlistment.ts";
+
+type Method = (...args: unknown[]) => unknown;
+
+/** A pool whose methods we have wrapped. */
+export type Lender = Record<string, Method>;
+
+/** Tells a pool on whose behalf it is called. */
+export interface Scope {
+  readonly tx: Transaction;
+  /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
+  readonly enlistment?: Enlistment;
+}
+
+export const scopes: AsyncLocalStorage<Scope | undefined> = new AsyncLocalStorage();
+
+/** A leased connection has a method under this key, which ends the lease and passes the real connection to its argument. */
+export const END_LEASE: unique symbol = Symbol("end lease");
+
+const wrapped = new WeakSet<object>();
+
+/**
+ * Wraps a pool of `pg`, `mysql2` or `mariadb`, whose connections have a `release` method.
+ * @throws TypeError for anything else
+ */
+export function driverLender(caller: string, given: unknown): Lender {
+  // A pool of `mysql2/promise` passes all calls on to one with callbacks.
+  const pool: Lender = Object(given).pool?.promise ? Object(given).pool : Object(given);
+  if (wrapped.has(pool)) return pool;
+  wrapTaking(caller, pool, "totalCount" in pool ? "connect" : "getConnection");
+  // The single queries of a `mariadb` pool do not go through `getConnection`.
+  for (const name of "taskQueueSize" in pool ? ["query", "execute"] : []) {
+    const original = pool[name]!.bind(pool);
+    pool[name] = (...args) => {
+      const refusal = refusalOf(scopes.getStore(), pool);
+      return refusal === undefined ? original(...args) : Promise.reject(refusal);
+    };
+  }
+  return pool;
+}
+
+/**
+ * Wraps an ORM's own pool.
+ * @param returns - The methods that take a connection back. The first one is for a normal release.
+ * @throws TypeError if the pool lacks the method `take`
+ */
+export function ormLender(caller: string, given: unknown, take: string, ...returns: readonly string[]): Lender {
+  const pool: Lender = Object(given);
+  if (wrapped.has(pool)) return pool;
+  wrapTaking(caller, pool, take, (real) => pool[returns[0]!]!(real));
+  for (const name of returns) {
+    const original = pool[name]!;
+    pool[name] = function (connection) {
+      const endLease: Method | undefined = Object(connection)[END_LEASE];
+      return endLease ? Promise.resolve(endLease(original.bind(this))) : original.call(this, connection);
+    };
+  }
+  return pool;
+}
+
+function wrapTaking(
+  caller: string,
+  pool: Lender,
+  take: string,
+  release: Method = (real) => Object(real).release(),
+): void {
+  const original = pool[take];
+  if (typeof original !== "function") {
+    throw new TypeError(
+      `${caller} has found no pool: it cannot enlist a single connection, an open transaction, or a driver other than pg, mysql2 and mariadb`,
+    );
+  }
+  wrapped.add(pool);
+  pool[take] = function (...args) {
+    const scope = scopes.getStore();
+    if (scope === undefined) return original.apply(this, args);
+    // A new socket would keep the scope for life, and run the callbacks of the pool's later users in it.
+    const call = (...all: unknown[]) => scopes.run(undefined, () => original.apply(this, all));
+    const { enlistment } = scope;
+    const refusal = refusalOf(scope, pool);
+    if (refusal === undefined && !enlistment?.isWaitingFor(pool)) return call(...args);
+    // The cast is safe because of the test before it.
+    const callback = typeof args.at(-1) === "function" ? (args.pop() as Method) : undefined;
+    const taken = new Promise((resolve, reject) => {
+      if (refusal !== undefined) reject(refusal);
+      else if (callback === undefined) resolve(call(...args));
+      else call(...args, (error: unknown, real: unknown) => (error ? reject(error) : resolve(real)));
+    });
+    const leased = enlistment?.lease(taken, release) ?? taken;
+    if (callback === undefined) return leased;
+    return void leased.then((connection) => callback(null, connection, Object(connection).release), callback);
+  };
+}
+
+/** Returns the error for a query of the application's function that must not go past its handle to the pool. */
+function refusalOf(scope: Scope | undefined, pool: Lender): Error | undefined {
+  if (scope === undefined || scope.enlistment !== undefined) return undefined;
+  return scope.tx.enlistments.find(({ lender }) => lender === pool)?.onBypass();
+}

@@ -1,0 +1,120 @@
+/** The two libraries that provide `@Transactional()`, set up by their lines in the guide. */
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+
+import * as cls from "@nestjs-cls/transactional";
+import { TransactionalAdapterPrisma } from "@nestjs-cls/transactional-adapter-prisma";
+import { TransactionalAdapterTypeOrm } from "@nestjs-cls/transactional-adapter-typeorm";
+import { NestFactory } from "@nestjs/core";
+import { ClsModule } from "nestjs-cls";
+import hooked from "typeorm-transactional";
+
+import { assertItems, fail, FAILURE, NAMES, open, range } from "./databases.js";
+import { runGuide } from "./guide.js";
+import { application } from "./orms.js";
+
+/** Both set-ups resolve to the `orms`, to `insert`, which gets no handle, and to `within`, which acts as the decorator. */
+async function withNestCls() {
+  const app = { orders: (await application("Prisma 7")).orders, stock: (await application("TypeORM")).stock };
+  const providers = NAMES.map((name) => ({ provide: name, useValue: app[name].db }));
+  const imports = [{ module: function Databases() {}, providers, exports: NAMES }];
+  const defaultTxOptions = { maxWait: 60_000, timeout: 60_000 };
+  const adapters = {
+    orders: new TransactionalAdapterPrisma({ prismaInjectionToken: "orders", defaultTxOptions }),
+    stock: new TransactionalAdapterTypeOrm({ dataSourceToken: "stock" }),
+  };
+  const plugins = NAMES.map(
+    (name) => new cls.ClsPluginTransactional({ connectionName: name, imports, adapter: adapters[name] }),
+  );
+  const nest = await NestFactory.createApplicationContext(ClsModule.forRoot({ plugins }), { logger: ["error"] });
+  const host = (name) => nest.get(cls.getTransactionHostToken(name));
+  return {
+    orms: {
+      orders: app.orders.orm.openWith((work) => host("orders").withTransaction(() => work(host("orders").tx))),
+      stock: (await runGuide("@nestjs-cls/transactional", { dataSource: app.stock.db, txHost: host("stock") })).orm,
+    },
+    insert: (name, id) => app[name].insert(host(name).tx, id),
+    within: (name, propagation, work) => host(name).withTransaction(propagation, work),
+  };
+}
+
+async function withTypeOrmTransactional() {
+  hooked.initializeTransactionalContext({ storageDriver: hooked.StorageDriver.ASYNC_LOCAL_STORAGE });
+  const app = await application("TypeORM");
+  for (const name of NAMES) hooked.addTransactionalDataSource({ name, dataSource: app[name].db });
+  const repositories = Object.fromEntries(NAMES.map((name) => [name, app[name].db.getRepository(app[name].Item)]));
+  const within = (connectionName, propagation, work) => hooked.runInTransaction(work, { connectionName, propagation });
+  return {
+    orms: {
+      orders: app.orders.orm.openWith((work) => within("orders", "REQUIRED", () => work(app.orders.db.manager))),
+      stock: (await runGuide("typeorm-transactional", { dataSource: app.stock.db })).orm,
+    },
+    insert: (name, id) => repositories[name].insert({ id }),
+    within,
+    onCommit: hooked.runOnTransactionCommit,
+  };
+}
+
+const LIBRARIES = {
+  "@nestjs-cls/transactional": await withNestCls(),
+  "typeorm-transactional": await withTypeOrmTransactional(),
+};
+
+for (const [title, { orms, insert, within, onCommit }] of Object.entries(LIBRARIES)) {
+  const run = (work, options, transactions = open(orms)) => transactions.run(work, { timeoutMs: 50_000, ...options });
+  const both = (id) => Promise.all(NAMES.map((name) => within(name, "REQUIRED", () => insert(name, id))));
+
+  describe(title, () => {
+    test("decorated methods join their run, among more callers than connections", async () => {
+      const strict = open(orms, { strict: true });
+      await Promise.allSettled(range(40).map((id) => run(() => both(id).then(() => id >= 20 && fail()), {}, strict)));
+      await assertItems(range(20));
+    });
+
+    test("REQUIRES_NEW stays when the run aborts", async () => {
+      const work = async () => {
+        for (const name of NAMES) await within(name, "REQUIRES_NEW", () => insert(name, 7));
+        await both(1).then(fail);
+      };
+      await assert.rejects(run(work), FAILURE);
+      await assertItems([7]);
+    });
+
+    test("an enclosing transaction is refused before the function runs", async () => {
+      for (const name of NAMES)
+        await assert.rejects(
+          within(name, "REQUIRED", () => run(assert.fail)),
+          /outside any other transaction/,
+        );
+    });
+
+    test("a function that goes on after its run was cancelled writes nothing", async () => {
+      const abort = new AbortController();
+      let late;
+      const work = () => (
+        abort.abort(),
+        (late = rejected.then(() => Promise.allSettled([both(1), ...NAMES.map((name) => insert(name, 2))])))
+      );
+      const rejected = assert.rejects(run(work, { signal: abort.signal }), { code: "cancelled" });
+      await rejected;
+      await late;
+      await assertItems([]);
+    });
+
+    if (onCommit === undefined) return;
+    test("runOnTransactionCommit sends no mail for an order that is rolled back", async () => {
+      const mails = [];
+      const place = (id) =>
+        within("orders", "REQUIRED", () => insert("orders", id).then(() => onCommit(() => mails.push(id))));
+      await run(() => place(1).then(() => insert("stock", 1)));
+      await assert.rejects(
+        run(() => place(2).then(() => insert("stock", 1))),
+        /Duplicate/,
+      );
+      await setImmediate();
+      assert.deepEqual(mails, [1]);
+    });
+  });
+}

@@ -1,0 +1,250 @@
+/** What `run` refuses to enlist, and what it leaves on the application's connections. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { drizzle } from "drizzle-orm/node-postgres";
+import knex from "knex";
+import mysql from "mysql2/promise";
+import pg from "pg";
+import {
+  fromDrizzle,
+  fromKnex,
+  fromMysql2,
+  fromPg,
+  fromSequelize,
+  fromTypeOrm,
+  schemaStatements,
+} from "quorate/transactions";
+import { Sequelize } from "sequelize";
+import { DataSource } from "typeorm";
+
+import {
+  assertItems,
+  fail,
+  FAILURE,
+  NAMES,
+  open,
+  ORDERS_URL,
+  range,
+  rows,
+  setUp,
+  SLEEP,
+  STOCK_URL,
+} from "./databases.js";
+
+const insert = (id) => `INSERT INTO items (id) VALUES (${id})`;
+const both = (tx, id) => Promise.all(NAMES.map((name) => tx[name].query(insert(id))));
+const changed = (url, parts) => Object.assign(new URL(url), parts).href;
+const CLERK_URL = changed(ORDERS_URL, { username: "clerk" });
+await setUp(
+  "orders",
+  `CREATE ROLE web; CREATE ROLE clerk LOGIN PASSWORD '${new URL(ORDERS_URL).password}' IN ROLE web; GRANT ALL ON items TO web`,
+  ...schemaStatements(ORDERS_URL, { grant: "clerk" }),
+);
+
+/** Makes pools with one connection each, so that the test sees the sessions that its runs have used. */
+function single(t, { orders: forOrders, stock: forStock, url } = {}) {
+  const orders = new pg.Pool({ connectionString: ORDERS_URL, max: 1, ...forOrders });
+  const stock = mysql.createPool({ uri: STOCK_URL, connectionLimit: 1, ...forStock });
+  t.after(() => Promise.all([orders.end(), stock.end()]));
+  const transactions = open({ orders: fromPg(orders), stock: fromMysql2(stock) }, {}, { orders: url });
+  return {
+    orders,
+    stock,
+    transactions,
+    run: (work, options) => transactions.run(work, { timeoutMs: 60_000, ...options }),
+  };
+}
+
+test("a pool for another database, or for a role that recovery lacks, is refused before the function runs", async (t) => {
+  for (const [options, message] of [
+    [
+      { orders: { connectionString: changed(ORDERS_URL, { pathname: "postgres" }) } },
+      /orders: the pool .* another database/,
+    ],
+    [{ stock: { uri: changed(STOCK_URL, { pathname: "information_schema" }) } }, /stock: the pool .* another database/],
+    [{ url: CLERK_URL }, /logs in as bank/],
+  ]) {
+    const { run, transactions } = single(t, options);
+    for (const _ of range(2)) await assert.rejects(run(assert.fail), message);
+    assert.equal(transactions.stats().retries, 0);
+  }
+  await assert.rejects(open({ stock: fromPg(single(t).orders) }).run(assert.fail), /another database/);
+});
+
+test("an ORM that sends no BEGIN through the enlisted pool is refused before the function runs", async (t) => {
+  const [orm, other] = [fromPg(single(t).orders), drizzle({ client: single(t).orders })];
+  for (const transact of [(work) => other.transaction(work), (work) => work(other), async () => {}]) {
+    await assert.rejects(
+      open({ orders: orm.openWith(transact) }).run(assert.fail),
+      /orders: its ORM has begun no transaction/,
+    );
+  }
+});
+
+test("what is no pool, and options that cannot take effect, are mistakes of the caller", async (t) => {
+  const { orders, stock, run } = single(t);
+  assert.throws(() => fromPg(new pg.Client()), /has found no pool/);
+  assert.throws(() => fromMysql2(stock.pool), /mysql2\/promise/);
+  await drizzle({ client: orders }).transaction(async (tx) =>
+    assert.throws(() => fromDrizzle(tx), /an open transaction/),
+  );
+  await knex({ client: "pg", connectionPool: orders }).transaction(async (trx) =>
+    assert.throws(() => fromKnex(trx), TypeError),
+  );
+  assert.throws(() => open({ orders }), /such as fromDrizzle/);
+  const early = open({ orders: fromTypeOrm(new DataSource({ type: "postgres" })) });
+  await assert.rejects(early.run(assert.fail), { name: "TypeError", message: /initialized/ });
+  for (const options of [
+    { using: "stock" },
+    { using: ["stokc"] },
+    { using: [], with: { stock: {} } },
+    { with: { stock: { level: 1 } } },
+  ]) {
+    await assert.rejects(run(assert.fail, options), TypeError);
+  }
+  await assert.rejects(run(assert.fail, { with: { orders: { isolationLevel: "; DROP" } } }), RangeError);
+});
+
+test("a session keeps its role, settings and prepared statements, and gets none of ours", async (t) => {
+  const { orders, stock, run } = single(t, { orders: { connectionString: CLERK_URL }, url: CLERK_URL });
+  await orders.query("SET ROLE web; SET work_mem = 77; PREPARE mine AS SELECT 1");
+  await stock.query("SET time_zone = '+09:00', autocommit = 0, wait_timeout = 777, @mine = 1");
+  const state = async () => [
+    (
+      await orders.query(
+        "SELECT pg_backend_pid(), current_user, array(SELECT setting FROM pg_settings) AS settings, array(SELECT name FROM pg_prepared_statements)",
+      )
+    ).rows,
+    (
+      await stock.query(
+        "SELECT connection_id(), @mine, @@time_zone, @@autocommit, @@wait_timeout, @@innodb_lock_wait_timeout, RELEASE_ALL_LOCKS()",
+      )
+    )[0],
+  ];
+  const before = await state();
+  const work = async (tx, id) => {
+    await both(tx, id);
+    assert.deepEqual((await tx.orders.query("SELECT current_user")).rows, [{ current_user: "web" }]);
+  };
+  const all = [{ isolation: "serializable" }, {}, { decidedBy: "stock" }, { key: "as web", decidedBy: "stock" }];
+  for (const [id, options] of all.entries()) {
+    await assert.rejects(
+      run((tx) => work(tx, id).then(fail), options),
+      FAILURE,
+    );
+    await run((tx) => work(tx, id), options);
+    await run(async () => {}, options);
+    await assertItems(range(id + 1));
+    assert.deepEqual(await state(), before);
+  }
+});
+
+test("a session's stricter lock timeout holds, and a laxer one is shortened", async (t) => {
+  const { orders, stock, run } = single(t);
+  const read = async (tx) => [
+    (await tx.orders.query("SELECT setting::int / 1000 AS s FROM pg_settings WHERE name = 'lock_timeout'")).rows[0].s,
+    (await tx.stock.query("SELECT @@innodb_lock_wait_timeout AS s"))[0][0].s,
+  ];
+  assert.ok((await run(read)).every((seconds) => seconds > 2 && seconds <= 30));
+  await Promise.all([orders.query("SET lock_timeout = 2000"), stock.query("SET innodb_lock_wait_timeout = 2")]);
+  assert.deepEqual(await run(read), [2, 2]);
+});
+
+test("the drivers' options do not disturb our statements, and prepared statements do not pile up", async (t) => {
+  const stock = { namedPlaceholders: true, nestTables: true, typeCast: (field) => [field.string()] };
+  const { run } = single(t, { orders: { pipeline: true }, stock });
+  const count = () => rows("stock", "SHOW GLOBAL STATUS LIKE 'Prepared_stmt_count'");
+  const before = await count();
+  for (const [index, decidedBy] of NAMES.entries()) {
+    const work = async (tx) => {
+      await tx.orders.query({ name: "add", text: insert("$1") }, [index]);
+      await new Promise((resolve) => tx.orders.query({ name: "add", values: [index + 2] }, resolve));
+      for (const id of [index, index + 2]) await tx.stock.execute(insert(":id"), { id });
+    };
+    await run(work, { decidedBy });
+  }
+  await assertItems(range(4));
+  assert.deepEqual(await count(), before);
+});
+
+test("listeners of one run do not stay on the connection", async (t) => {
+  const { run } = single(t);
+  const listen = () => run(async ({ orders }) => orders.on("error", () => {}).listenerCount("error"));
+  assert.equal(await listen(), await listen());
+});
+
+test("a connection that is released within its transaction never reaches the pool's next user", async (t) => {
+  const pools = single(t);
+  for (const name of NAMES) {
+    const work = async (tx) => {
+      await both(tx, 1);
+      tx[name].release();
+      await pools[name].query(insert(2));
+    };
+    await assert.rejects(pools.run(work), /has ended the transaction/);
+  }
+  await assertItems([2]);
+});
+
+test("a statement on which the driver has given up is cancelled with the run", async (t) => {
+  const { run } = single(t);
+  const hasty = { orders: { text: SLEEP.orders, query_timeout: 100 }, stock: { sql: SLEEP.stock, timeout: 100 } };
+  for (const name of NAMES)
+    await assert.rejects(
+      run((tx) => both(tx, 1).then(() => tx[name].query(hasty[name]))),
+      /timeout/,
+    );
+  await run((tx) => both(tx, 1));
+});
+
+test("a run's inserts have one transaction id", async (t) => {
+  await single(t).run((tx) => both(tx, 1).then(() => both(tx, 2)));
+  assert.equal((await rows("orders", "SELECT DISTINCT xmin::text FROM items")).length, 1);
+});
+
+test("an outage rejects only the runs that use that database", async (t) => {
+  const { run, transactions } = single(t, { stock: { uri: changed(STOCK_URL, { port: 1 }) } });
+  await run(({ orders }) => orders.query(insert(1)), { using: ["orders"] });
+  await assert.rejects(run(assert.fail, { timeoutMs: 2000 }), /nothing was committed: .*(stock|time limit)/);
+  assert.ok(transactions.stats().retries > 0);
+});
+
+test("a key works for a run that does not use the database of the keys", async (t) => {
+  const { run } = single(t);
+  for (const id of [1, 2]) await run(({ stock }) => stock.query(insert(id)), { using: ["stock"], key: "only stock" });
+  await assertItems([], [1]);
+});
+
+test("ORMs with read replicas, with a pool of the application, or with the driver mariadb are enlisted", async (t) => {
+  const { hostname: host, port, username, password, pathname } = new URL(STOCK_URL);
+  const master = { host, port: Number(port), username, password, database: pathname.slice(1) };
+  const [replica, extra] = [{ ...master, database: "information_schema" }, { allowPublicKeyRetrieval: true }];
+  const typeOrm = await new DataSource({
+    type: "mysql",
+    extra,
+    replication: { master, slaves: [replica] },
+  }).initialize();
+  const sequelize = new Sequelize({
+    dialect: "mariadb",
+    dialectOptions: extra,
+    logging: false,
+    replication: { write: master, read: [replica] },
+  });
+  t.after(() => Promise.all([typeOrm.destroy(), sequelize.close()]));
+  for (const [id, orm, send] of [
+    [1, fromTypeOrm(typeOrm), (manager, sql) => manager.query(sql)],
+    [2, fromSequelize(sequelize), (transaction, sql) => sequelize.query(sql, { transaction, type: "INSERT" })],
+    [3, fromKnex(knex({ client: "mysql2", connectionPool: single(t).stock.pool })), (trx, sql) => trx.raw(sql)],
+  ]) {
+    const transactions = open({ orders: fromPg(single(t).orders), stock: orm });
+    const work = (tx) => Promise.all([tx.orders.query(insert(id)), send(tx.stock, insert(id))]);
+    await assert.rejects(
+      transactions.run((tx) => work(tx).then(fail)),
+      FAILURE,
+    );
+    await transactions.run(work);
+  }
+  await assertItems([1, 2, 3]);
+});
