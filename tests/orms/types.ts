@@ -2,7 +2,8 @@
 
 import type { EntityManager as MikroManager, MikroORM } from "@mikro-orm/postgresql";
 import type { Prisma, PrismaClient } from "@prisma/client";
-import type postgres from "@prisma/orm-postgres/runtime";
+import { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres/contract-builder";
+import postgres from "@prisma/orm-postgres/runtime";
 import type { MySql2Database } from "drizzle-orm/mysql2";
 import type { NodePgDatabase } from "drizzle-orm/node-postgres";
 import type { Knex } from "knex";
@@ -14,7 +15,6 @@ import { type Sequelize, Transaction } from "sequelize";
 import type { DataSource, EntityManager } from "typeorm";
 
 type Tables = { items: { id: number } };
-type Prisma8 = ReturnType<typeof postgres>;
 type Own<Db extends { transaction(work: never): unknown }> = Parameters<Db["transaction"]>[0] extends (
   tx: infer Tx,
 ) => unknown
@@ -25,7 +25,9 @@ declare function given<T>(): T;
 declare function holds<_Claims extends true[]>(): void;
 
 const [url, pool] = ["", given<pg.Pool>()];
-const extended = given<PrismaClient>().$extends({ model: { item: { seven: () => 7 } } });
+const contract = defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] }, () => ({ models: {} }));
+const prisma8 = postgres({ contract, pg: pool });
+const extended = given<PrismaClient>().$extends({ model: { item: { seven: (): number => 7 } } });
 const participants = {
   pg: { url, orm: q.fromPg(pool) },
   mysql: { url, orm: q.fromMysql2(given<mysql.Pool>()) },
@@ -33,7 +35,7 @@ const participants = {
   drizzle2: { url, orm: q.fromDrizzle(given<MySql2Database>()) },
   prisma: { url, orm: q.fromPrisma(given<PrismaClient>(), pool) },
   extended: { url, orm: q.fromPrisma(extended, pool) },
-  prisma8: { url, orm: q.fromPrisma(given<Prisma8>(), pool) },
+  prisma8: { url, orm: q.fromPrisma(prisma8, pool) },
   kysely: { url, orm: q.fromKysely(given<Kysely<Tables>>(), pool) },
   knex: { url, orm: q.fromKnex(given<Knex>()) },
   typeorm: { url, orm: q.fromTypeOrm(given<DataSource>()) },
@@ -48,7 +50,8 @@ const result = await transactions.run(
   async (tx) => {
     holds<[Same<typeof tx.pg, pg.PoolClient>, Same<typeof tx.mysql, mysql.PoolConnection>]>();
     holds<[Same<typeof tx.drizzle, Own<NodePgDatabase>>, Same<typeof tx.drizzle2, Own<MySql2Database>>]>();
-    holds<[Same<typeof tx.prisma, Prisma.TransactionClient>, Same<typeof tx.prisma8, Own<Prisma8>>]>();
+    holds<[Same<typeof tx.prisma, Prisma.TransactionClient>]>();
+    await prisma8.transaction(async (own) => holds<[Same<typeof tx.prisma8, typeof own>]>());
     holds<[Same<typeof tx.kysely, KyselyTransaction<Tables>>, Same<typeof tx.knex, Knex.Transaction>]>();
     holds<[Same<typeof tx.typeorm, EntityManager>, Same<typeof tx.ambient, EntityManager>]>();
     holds<[Same<typeof tx.sequelize, Transaction>, Same<typeof tx.mikro, MikroManager>]>();

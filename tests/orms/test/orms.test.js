@@ -400,7 +400,7 @@ const OWN = {
 for (const title of Object.keys(ORMS)) {
   describe(title, () => {
     for (const [fact, check] of Object.entries({ ...FOR_ALL, ...(title !== "Prisma 8" && WITH_SQL), ...OWN[title] })) {
-      test(fact, { timeout: Number(process.env.TMO) }, async (t) => {
+      test(fact, { timeout: 120_000 }, async (t) => {
         const app = await application(title);
         await check(app, t).finally(app.close);
       });

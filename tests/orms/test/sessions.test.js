@@ -7,6 +7,7 @@ import { drizzle } from "drizzle-orm/node-postgres";
 import knex from "knex";
 import mysql from "mysql2/promise";
 import pg from "pg";
+import QueryStream from "pg-query-stream";
 import {
   fromDrizzle,
   fromKnex,
@@ -167,6 +168,21 @@ test("the drivers' options do not disturb our statements, and prepared statement
   }
   await assertItems(range(4));
   assert.deepEqual(await count(), before);
+});
+
+test("a stream that begins after the end is refused, and so is a statement that would outlive the run", async (t) => {
+  const tx = await single(t).run((own) => assert.rejects(own.stock.prepare(insert(1)), /no prepare/).then(() => own));
+  await assert.rejects(tx.orders.query(new QueryStream(insert(1))).toArray(), /has ended/);
+  assert.throws(() => tx.stock.connection.query(insert(1)), /has ended/);
+  await assertItems([]);
+});
+
+test("a connection that is lost before the ORM's BEGIN causes a retry", async (t) => {
+  const { run, stock, transactions } = single(t);
+  await run(async () => {});
+  stock.once("acquire", ({ stream }) => (stream.write = () => stream.destroy()));
+  await run((tx) => both(tx, 1), { with: { stock: { isolationLevel: "read committed" } } });
+  assert.equal(transactions.stats().retries, 1);
 });
 
 test("listeners of one run do not stay on the connection", async (t) => {

@@ -27,8 +27,8 @@ export type Begun = Pick<AttemptOptions, "name" | "readKeys">;
 export interface Coordination {
   readonly participants: Connections;
   /**
-   * If this coordinator does not answer, returns one that can take over an attempt that writes to a single database.
-   * Such an attempt needs no coordinator, so it should not fail with the cluster.
+   * If this coordinator does not answer, returns one that can take over an attempt that writes to a single database,
+   * or that names its deciding database. Such an attempt needs no coordinator, so it should not fail with the cluster.
    */
   standIn?(plan: Plan): Promise<Coordination | undefined>;
   /** Returns the transaction that has committed with the plan's idempotency key, if any. */

@@ -51,7 +51,7 @@ export interface TransactionRunOptions {
   readonly key?: string | undefined;
   /**
    * The database that stores the commit decision, and so needs no prepared transactions. If it is in `participants`,
-   * the run needs no cluster. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
+   * the run works while a cluster is down. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
    * Default: the cluster, or else a suitable database.
    */
   readonly decidedBy?: string | undefined;
@@ -270,7 +270,7 @@ export class Run<T> {
         fail = reject;
         this.allWork(tx, progress).then(resolve, reject);
       });
-      if (coordination !== this.configured) await this.checkSingleDatabase(tx);
+      if (coordination !== this.configured && plan.decidedBy === undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx, progress.writers)).prepare();
       const prepare = () => perform(preparing);
       await inPhase("prepare", tx, () => coordination.prepare?.(prepare) ?? prepare());

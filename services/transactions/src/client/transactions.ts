@@ -24,14 +24,21 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 import type { Adapter, OrmName } from "../enlist/orm.ts";
 import { scopes } from "../enlist/pools.ts";
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
-import type { Candidate } from "../participants/open.ts";
 import { Roster } from "../roster.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
 import { joinRun } from "./joined-run.ts";
-import { checkRun, type Committed, type OrmOptions, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
+import {
+  checkRun,
+  type Committed,
+  type OrmOptions,
+  Run,
+  type RunContext,
+  TIMEOUT_MS,
+  type TransactionRunOptions,
+} from "./run.ts";
 import { prometheusText, type TransactionStats } from "./stats.ts";
 import { Stop } from "./stop.ts";
 import type { DistributedTransaction, Job, Transaction } from "./transaction.ts";
@@ -81,7 +88,6 @@ const OPTIONS: OptionNames<TransactionsOptions> = {
 
 /** Runs transactions that commit in all of their participants or in none. */
 export class Transactions<Participants extends Addresses = Addresses> {
-  private readonly addresses: ReadonlyMap<string, Candidate>;
   private readonly withCluster: WithCluster | undefined;
   /**
    * Coordinates the transactions that a database decides. It exists even when a cluster is configured, because it also
@@ -112,7 +118,6 @@ export class Transactions<Participants extends Addresses = Addresses> {
     if (endpoints === undefined && !own.some(({ type }) => type === "postgres" || type === "mariadb")) {
       throw new TypeError("without endpoints, participants must include a database, which stores the commit decisions");
     }
-    this.addresses = new Map(own.map((each) => [each.name, each]));
     for (const [name, address] of Object.entries(participants)) {
       // The cast is safe because the types of `run` let only this ORM's options reach it.
       if (typeof address === "object" && address.orm)
@@ -372,10 +377,10 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   private coordinationFor({ key = "", decidedBy }: TransactionRunOptions): Coordination {
-    const { withCluster, withoutCluster } = this;
-    if (withCluster === undefined || decidedBy === undefined) return withCluster ?? withoutCluster;
-    if (key !== "") throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
-    return this.addresses.has(decidedBy) ? withoutCluster : withCluster;
+    if (this.withCluster !== undefined && decidedBy !== undefined && key !== "") {
+      throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
+    }
+    return this.withCluster ?? this.withoutCluster;
   }
 }
 

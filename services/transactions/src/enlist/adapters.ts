@@ -27,6 +27,27 @@ interface PooledConnection {
   release(): void;
 }
 
+interface PgPool<Client> {
+  connect(): Promise<Client>;
+  connect(callback: never): void;
+}
+
+interface MysqlPool<Connection> {
+  getConnection(): Promise<Connection>;
+}
+
+interface TypeOrmSource<Handle, Level> {
+  readonly driver: object;
+  transaction(work: Work<Handle>): Promise<unknown>;
+  transaction(level: Level, work: Work<Handle>): Promise<unknown>;
+}
+
+interface SequelizeInstance<Handle, Options> {
+  readonly connectionManager: object;
+  transaction(options: object, work: Work<NoInfer<Handle>>): Promise<unknown>;
+  transaction(options?: Options): Promise<Handle>;
+}
+
 interface KyselyBuilder<Handle> {
   setIsolationLevel(level: (typeof LEVELS)[number]): KyselyBuilder<Handle>;
   setAccessMode(mode: (typeof ACCESS_MODES)[number]): KyselyBuilder<Handle>;
@@ -45,10 +66,7 @@ interface MikroManager {
  * @example
  * const orders = { url, orm: fromPg(new pg.Pool({ connectionString: url })) };
  */
-export function fromPg<Client extends PooledConnection>(pool: {
-  connect(): Promise<Client>;
-  connect(callback: never): void;
-}): Orm<Client, SqlTransactionOptions> {
+export function fromPg<Client extends PooledConnection>(pool: PgPool<Client>): Orm<Client, SqlTransactionOptions> {
   return onPool("fromPg", pool, (work, options) => transact([`BEGIN ${modesOf(options)}`], pool.connect(), work));
 }
 
@@ -58,9 +76,9 @@ export function fromPg<Client extends PooledConnection>(pool: {
  * @example
  * const stock = { url, orm: fromMysql2(mysql.createPool(url)) };
  */
-export function fromMysql2<Connection extends PooledConnection>(pool: {
-  getConnection(): Promise<Connection>;
-}): Orm<Connection, SqlTransactionOptions> {
+export function fromMysql2<Connection extends PooledConnection>(
+  pool: MysqlPool<Connection>,
+): Orm<Connection, SqlTransactionOptions> {
   if (member(pool, "pool") === undefined)
     throw new TypeError("fromMysql2 needs a pool of mysql2/promise, or pool.promise()");
   return onPool("fromMysql2", pool, (work, options) => {
@@ -123,11 +141,7 @@ export function fromPrisma<Handle, Options>(
  * @example
  * const stock = { url, orm: fromTypeOrm(dataSource) };
  */
-export function fromTypeOrm<Handle, Level>(dataSource: {
-  readonly driver: object;
-  transaction(work: Work<Handle>): Promise<unknown>;
-  transaction(level: Level, work: Work<Handle>): Promise<unknown>;
-}): Orm<Handle, Level> {
+export function fromTypeOrm<Handle, Level>(dataSource: TypeOrmSource<Handle, Level>): Orm<Handle, Level> {
   return new Orm({
     lender() {
       const pool = ["master", "poolCluster", "pool"].map((name) => member(dataSource.driver, name)).find(Boolean);
@@ -161,11 +175,7 @@ export function fromKnex<Handle, Options>(knex: {
  * @example
  * const stock = { url, orm: fromSequelize(sequelize) };
  */
-export function fromSequelize<Handle, Options>(sequelize: {
-  readonly connectionManager: object;
-  transaction(options: object, work: Work<NoInfer<Handle>>): Promise<unknown>;
-  transaction(options?: Options): Promise<Handle>;
-}): Orm<Handle, Options> {
+export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Handle, Options>): Orm<Handle, Options> {
   const { connectionManager: manager } = sequelize;
   const lender = ormLender("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
   return new Orm({

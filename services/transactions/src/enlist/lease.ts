@@ -126,7 +126,7 @@ export class Lease {
     const isStream = query.submit !== undefined || (driver === "mysql2" && callback === undefined);
     const route = this.holder.route(this, sql, isStream);
     if (route.type === "plain") return real[method](...args);
-    if (isStream) return this.stream(method, args, sql, route);
+    if (isStream && (route.type === "watched" || callback === undefined)) return this.stream(method, args, sql, route);
     const start = (done: Callback): unknown => {
       if (route.type === "watched") return this.forward(method, args, sql, route, done);
       const command = /\w*/.exec(sql)![0].toUpperCase();

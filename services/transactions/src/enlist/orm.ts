@@ -24,7 +24,7 @@ export class Orm<out Handle = unknown, in Options = never> {
   /** @internal */
   readonly adapter: Adapter<Handle, Options>;
   /** Exists only for the compiler, which reads the two types from it. */
-  declare readonly types?: (options: Options) => Handle;
+  declare readonly types?: Open<Handle, Options>;
 
   /** @internal */
   constructor(adapter: Adapter<Handle, Options>) {
@@ -38,7 +38,9 @@ export class Orm<out Handle = unknown, in Options = never> {
    * @example
    * fromTypeOrm(dataSource).openWith((work) => txHost.withTransaction(() => work(txHost.tx)));
    */
-  openWith<OwnHandle = Handle, OwnOptions = never>(open: Open<OwnHandle, OwnOptions>): Orm<OwnHandle, OwnOptions> {
+  openWith<OwnHandle = Handle, OwnOptions = never>(
+    open: Open<OwnHandle, OwnOptions>,
+  ): Orm<NoInfer<OwnHandle>, NoInfer<OwnOptions>> {
     if (typeof open !== "function") throw new TypeError("openWith needs a function that opens a transaction");
     return new Orm({ ...this.adapter, open, isAmbient: true });
   }

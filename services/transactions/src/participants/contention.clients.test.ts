@@ -9,7 +9,7 @@ import pg from "pg";
 
 import type { DistributedTransaction, TransactionsOptions } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, manager, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
+import { addresses, administer, manager, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
 /**
@@ -300,7 +300,7 @@ test("more callers than PostgreSQL has prepared slots all commit", BOUNDED, asyn
     Promise.all(["a", "m"].map((name) => query(tx, name, `INSERT INTO items VALUES (${++id}, 0)`)));
   for (const [client, options] of [
     [openClient(t), { ...PATIENT, decidedBy: "m" }],
-    [transactions, PATIENT],
+    [openClient(t, { endpoints: [manager.endpoint] }), PATIENT],
   ] as const) {
     await Promise.all(Array.from({ length: 20 }, () => client.run(insert, options)));
   }

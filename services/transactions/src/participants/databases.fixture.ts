@@ -8,7 +8,6 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
 
-import { PooledClient } from "../enlist/pools.fixture.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
 import { withPassword } from "./participant.ts";
 
@@ -22,7 +21,6 @@ export const addresses = {
   m: withPassword(urlOf("mariadb", "m"), mariadb.password),
 };
 export let manager: Manager;
-export let transactions: PooledClient;
 
 type Type = keyof typeof SERVERS;
 
@@ -34,11 +32,9 @@ before(async () => {
     await createDatabase(type, name);
     assert.equal(await register(name, type, name), "");
   }
-  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint] });
 });
 
 after(async () => {
-  await transactions.close();
   await manager.stop();
   await Promise.all([postgres.remove(), mariadb.remove()]);
 });

@@ -122,8 +122,7 @@ test(
     const branch = await prepared(tx);
     // Reset the session. That makes MariaDB lose the branch, just as it does when a commit arrives while the session is
     // closing.
-    const { held } = branch as unknown as { readonly held: { reset(): Promise<void> } };
-    await held.reset();
+    await new Promise((resolve) => Object(branch.link.real).reset(resolve));
     await decide(id, "orders", "stock");
     await until("the loss is listed", async () => {
       return (await listed()).join() === `${tx} committed stock contrary`;

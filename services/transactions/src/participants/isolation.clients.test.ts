@@ -4,13 +4,13 @@
  */
 
 import assert from "node:assert/strict";
-import { beforeEach, test, type TestContext } from "node:test";
+import { afterEach, beforeEach, test, type TestContext } from "node:test";
 
 import { judgeIsolation } from "@quorate/lab/judge";
 
 import type { TransactionRunOptions, DistributedTransaction } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
+import { addresses, administer, manager, SERVERS, urlOf } from "./databases.fixture.ts";
 import { appendToLists, createLists } from "./lists.fixture.ts";
 import { codeOf } from "./participant.ts";
 import { type Cluster, startCluster } from "./remote-keyspace.fixture.ts";
@@ -31,7 +31,11 @@ type Mode = keyof typeof READS;
 const OPTION = "the option serializable";
 const SERIALIZABLE = { ...PATIENT, isolation: "serializable" } as const;
 
+let transactions: PooledClient;
+
+afterEach(() => transactions.close());
 beforeEach(async () => {
+  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint] });
   await transactions.run(async (tx) => {
     for (const name of ["a", "b", "m"]) {
       await query(tx, name, "DELETE FROM items");

@@ -114,17 +114,20 @@ export class Link {
     real.connection?.stream.destroy();
     const socket = real.stream ?? real.__tests?.getSocket();
     socket?.destroy(new Error("Connection terminated, because its transaction could not end normally"));
-    // The driver must learn of the loss first. With a running statement, `mariadb` would otherwise send a `KILL`, and not
+    if (this.driver === "mysql2") real.destroy();
+    // `mariadb` must learn of the loss first. With a running statement, it would otherwise send a `KILL`, and not
     // handle its failure.
     this.closed = Promise.resolve(ending)
       .then(() => new Promise(setImmediate))
-      .then(() => this.driver === "pg" || real.destroy());
+      .then(() => this.driver === "mariadb" && real.destroy());
   }
 }
 
 /** Whether an error is the server's answer to a statement, after which the session goes on. */
 export function isServerError(error: unknown): boolean {
-  const { severity, errno, fatal } = Object(error);
-  // The driver `mariadb` numbers its own errors from 45,000.
-  return severity === "ERROR" || (errno >= 1000 && errno < 45_000 && fatal !== true);
+  const { severity, code, errno, fatal } = Object(error);
+  // A pooler reports the loss of its server in the class 08. The driver `mariadb` numbers its own errors from 45,000.
+  return (
+    (severity === "ERROR" && !String(code).startsWith("08")) || (errno >= 1000 && errno < 45_000 && fatal !== true)
+  );
 }
