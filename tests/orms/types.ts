@@ -1,6 +1,6 @@
 /** Compiles only if each handle has exactly its ORM's own type. The test of the guides' types runs the compiler on it. */
 
-import type { EntityManager as MikroManager, MikroORM } from "@mikro-orm/postgresql";
+import type { MikroORM } from "@mikro-orm/postgresql";
 import type { Prisma, PrismaClient } from "@prisma/client";
 import { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres/contract-builder";
 import postgres from "@prisma/orm-postgres/runtime";
@@ -54,7 +54,7 @@ const result = await transactions.run(
     await prisma8.transaction(async (own) => holds<[Same<typeof tx.prisma8, typeof own>]>());
     holds<[Same<typeof tx.kysely, KyselyTransaction<Tables>>, Same<typeof tx.knex, Knex.Transaction>]>();
     holds<[Same<typeof tx.typeorm, EntityManager>, Same<typeof tx.ambient, EntityManager>]>();
-    holds<[Same<typeof tx.sequelize, Transaction>, Same<typeof tx.mikro, MikroManager>]>();
+    holds<[Same<typeof tx.sequelize, Transaction>, Same<typeof tx.mikro, MikroORM["em"]>]>();
     return tx.extended.item.seven();
   },
   {

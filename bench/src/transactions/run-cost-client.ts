@@ -19,6 +19,8 @@ export type Load = "setUp" | "bare" | "local" | "run";
 
 const CALLERS = 16;
 const ROWS = 10_000;
+/** The transactions before the first round. Until then, much of a process's time goes to V8's optimising compiler. */
+const WARM_UP = 12_000;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
 
 // The cast is safe because the benchmark passes these arguments.
@@ -89,5 +91,8 @@ for (const method of ["_write", "_writev"] as const) {
   });
 }
 await LOADS[load]();
+for (let done = 0; load !== "setUp" && done < WARM_UP; done += CALLERS) {
+  await Promise.all(Array.from({ length: CALLERS }, () => LOADS[load]()));
+}
 process.on("message", () => void round()).on("disconnect", () => process.exit());
 process.send!("ready");

@@ -19,8 +19,6 @@ import { report, type Row } from "../report.ts";
 import type { Load, Round } from "./run-cost-client.ts";
 
 const ROUNDS = 7;
-/** These first rounds are not counted, because the compiler is still optimising the clients. */
-const WARM_UP_ROUNDS = 3;
 /** Linux reports processor time in ticks of 10 ms. */
 const TICK_MS = 10;
 
@@ -71,10 +69,9 @@ async function compare(loads: Readonly<Record<string, Load>>): Promise<readonly 
   const started = new Map<string, ChildProcess>();
   for (const [what, load] of Object.entries(loads)) started.set(what, await start(load));
   const costs = Array.from(started, (): Awaited<ReturnType<typeof costOf>>[] => []);
-  for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round++) {
+  for (let round = 0; round < ROUNDS; round++) {
     for (const [index, client] of [...started.values()].entries()) {
-      const cost = await costOf(client);
-      if (round >= 0) costs[index]!.push(cost);
+      costs[index]!.push(await costOf(client));
     }
   }
   await Promise.all(Array.from(started.values(), (client) => (client.disconnect(), once(client, "exit"))));

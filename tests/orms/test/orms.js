@@ -160,7 +160,7 @@ export async function application(title, options = {}) {
   for (const [name, pool] of Object.entries({ orders: ordersPool, stock: stockPool })) {
     const db = made[`${name}Db`] ?? pool;
     const orm = made[name] ?? plain[name];
-    app[name] = { ...withDefaults(db, (db === pool ? (await ORMS[DRIVERS]()).use : use)(db, name)), db, orm };
+    app[name] = { ...withDefaults(db, (db === pool ? (await ORMS[DRIVERS]()).use : use)(db, name)), db, orm, pool };
     participants[name] = { url: process.env[`${name.toUpperCase()}_URL`], orm };
   }
   const transactions = new Transactions({ participants, ...options });

@@ -351,6 +351,16 @@ const OWN = {
       await run((tx) => both(tx, 1));
     },
   },
+  "Prisma 8": {
+    async "runs go on after its check of an idle connection has failed"({ run, both, orders }) {
+      await run((tx) => both(tx, 1));
+      // Prisma checks a connection that has been idle for a second.
+      await setTimeout(1100);
+      orders.pool.once("acquire", ({ connection: { stream } }) => (stream.write = () => stream.destroy()));
+      await run((tx) => both(tx, 2));
+      await assertItems([1, 2]);
+    },
+  },
   TypeORM: {
     ...WITH_STREAMS,
     ...WITH_HOOKS,

@@ -185,6 +185,11 @@ test("a connection that is lost before the ORM's BEGIN causes a retry", async (t
   assert.equal(transactions.stats().retries, 1);
 });
 
+test("an error that arrives together with the login does not end the process", async (t) => {
+  const verify = (client, lend) => (lend(), client.emit("error", FAILURE));
+  await single(t, { orders: { verify } }).run((tx) => both(tx, 1));
+});
+
 test("listeners of one run do not stay on the connection", async (t) => {
   const { run } = single(t);
   const listen = () => run(async ({ orders }) => orders.on("error", () => {}).listenerCount("error"));

@@ -128,11 +128,12 @@ export function fromPrisma<Handle, Options>(
   db: { $transaction: Transact<Handle, Options> } | { transaction: Transact<Handle, Options> },
   pool: DriverPool,
 ): Orm<Handle, Options> {
-  // Prisma's few seconds would also have to cover the waits for the other databases' connections.
+  const lender = driverLender("fromPrisma", pool);
+  if (!("$transaction" in db))
+    return new Orm({ lender: () => lender, open: db.transaction.bind(db), needsRealConnection: true });
+  // Prisma 7's few seconds would also have to cover the waits for the other databases' connections.
   const patient = { maxWait: 2 * MAX_TIMEOUT_MS, timeout: 2 * MAX_TIMEOUT_MS };
-  return onPool("fromPrisma", pool, (work, options) =>
-    "$transaction" in db ? db.$transaction(work, Object.assign({}, patient, options)) : db.transaction(work, options),
-  );
+  return onPool("fromPrisma", pool, (work, options) => db.$transaction(work, Object.assign({}, patient, options)));
 }
 
 /**

@@ -67,7 +67,7 @@ export class Enlistment implements LeaseHolder {
   async lease(taken: Promise<unknown>, giveBack: (real: unknown) => unknown): Promise<unknown> {
     let lease: Lease | undefined;
     try {
-      lease = new Lease(new Link(await taken), this, giveBack);
+      lease = new Lease(new Link(await taken), this, giveBack, this.adapter.needsRealConnection);
       // The check must precede the ORM's statements, because in MySQL a query would use up a `SET TRANSACTION`.
       if (!this.tx.isClosed) await this.database.admit(lease.link, this.tx.limits.idleMs);
       return lease.connection;

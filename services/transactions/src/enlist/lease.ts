@@ -54,14 +54,21 @@ export class Lease {
   private readonly listeners: [string, Listener][] = [];
   /** The texts of named statements, which `pg` needs only once. It never learns those that we send with a label. */
   private readonly texts = new Map<string | undefined, string>();
+  /** The real connection's methods that an in-place lease has replaced. */
+  private readonly replaced: Record<string, unknown> = {};
 
-  constructor(link: Link, holder: LeaseHolder, giveBack: (real: unknown) => unknown) {
+  /** @param isInPlace - See `Adapter.needsRealConnection`. */
+  constructor(link: Link, holder: LeaseHolder, giveBack: (real: unknown) => unknown, isInPlace = false) {
     const { real, driver } = link;
     this.link = link;
     this.holder = holder;
     this.giveBack = giveBack;
     this.listen("error", (error) => holder.onError(error));
-    this.connection = new Proxy(real, {
+    for (const method of isInPlace ? ["query", "release"] : []) {
+      this.replaced[method] = Reflect.get(real, method);
+      Reflect.set(real, method, this.replacementOf(method));
+    }
+    const handler: ProxyHandler<object> = {
       get: (_, key) => {
         if (key === END_LEASE) return this.release.bind(this);
         const value: unknown = Reflect.get(real, key);
@@ -69,7 +76,8 @@ export class Lease {
         // The methods of `mariadb` use private fields, which a proxy lacks.
         return this.replacementOf(key) ?? (driver === "mariadb" ? value.bind(real) : value);
       },
-    });
+    };
+    this.connection = isInPlace ? real : new Proxy(real, handler);
   }
 
   /** Ends the lease, and gives the real connection back to its pool. Only the first call has an effect. */
@@ -81,6 +89,7 @@ export class Lease {
       this.holder.onRelease(this);
       const { real, closed } = this.link;
       for (const [event, listener] of this.listeners) real.off(event, listener);
+      Object.assign(real, this.replaced);
       // Some pools notice that a connection was destroyed only once its socket has closed.
       return closed === undefined ? giveBack(real) : closed.then(() => giveBack(real)).catch(() => {});
     });
@@ -117,7 +126,7 @@ export class Lease {
   }
 
   private send(method: "query" | "execute", args: unknown[]): unknown {
-    const { real, driver } = this.link;
+    const { driver } = this.link;
     const query: Query = typeof args[0] === "string" ? {} : Object(args[0]);
     const given = driver === "pg" ? (query.cursor ?? query).text : query.sql;
     const sql = typeof args[0] === "string" ? args[0] : (given ?? this.texts.get(query.name) ?? "");
@@ -125,7 +134,7 @@ export class Lease {
     const callback = args.find((each): each is Callback => typeof each === "function") ?? query.callback;
     const isStream = query.submit !== undefined || (driver === "mysql2" && callback === undefined);
     const route = this.holder.route(this, sql, isStream);
-    if (route.type === "plain") return real[method](...args);
+    if (route.type === "plain") return this.link.pass(method, ...args);
     if (isStream && (route.type === "watched" || callback === undefined)) return this.stream(method, args, sql, route);
     const start = (done: Callback): unknown => {
       if (route.type === "watched") return this.forward(method, args, sql, route, done);
@@ -174,13 +183,14 @@ export class Lease {
     const onEnd = this.link.track(() => route.onEnd(failure));
     if (driver !== "pg") {
       const first = method === "query" ? this.labelled(method, args[0], sql, route.label) : args[0];
-      const command: EventEmitter = Object(real[method](first, args[1]));
+      const command: EventEmitter = Object(this.link.pass(method, first, args[1]));
       return command.once(errorMonitor, (error) => ((failure = error), onEnd(null))).once("end", onEnd);
     }
     const [cursor, handleError] = [query.cursor ?? query, query.handleError?.bind(query)];
     if (sql !== "" && !cursor.name) cursor.text = route.label + sql;
     query.handleError = (error, connection) => ((failure = error), onEnd(null), handleError?.(error, connection));
-    return real.once("drain", onEnd).query(...args);
+    real.once("drain", onEnd);
+    return this.link.pass(method, ...args);
   }
 
   /** Returns a query's text or options with the label. */

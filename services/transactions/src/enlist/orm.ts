@@ -14,6 +14,11 @@ export interface Adapter<Handle, Options> {
   readonly isAmbient?: boolean;
   /** Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that failed. */
   readonly votesEarly?: boolean;
+  /**
+   * Whether the lease must replace methods of the real connection, for an ORM that evicts any object which the pool's events
+   * have not shown to it. Such an ORM must itself refuse the queries of a handle whose connection it has released.
+   */
+  readonly needsRealConnection?: boolean;
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { EventEmitter } from "node:events";
 
 import type { Transaction } from "../client/transaction.ts";
 import type { Enlistment } from "./enlistment.ts";
@@ -91,14 +92,22 @@ function wrapTaking(
     const callback = typeof args.at(-1) === "function" ? (args.pop() as Method) : undefined;
     const taken = new Promise((resolve, reject) => {
       if (refusal !== undefined) reject(refusal);
-      else if (callback === undefined) resolve(call(...args));
-      else call(...args, (error: unknown, real: unknown) => (error ? reject(error) : resolve(real)));
+      else if (callback === undefined && take !== "connect") resolve(call(...args));
+      else call(...args, (error: unknown, real: EventEmitter) => (error ? reject(error) : resolve(guarded(real))));
     });
     const leased = enlistment?.lease(taken, release) ?? taken;
     if (callback === undefined) return leased;
     return void leased.then((connection) => callback(null, connection, Object(connection).release), callback);
   };
 }
+
+/** Keeps an error that `pg` receives together with the login from ending the process before the lease can listen. */
+function guarded(real: EventEmitter): EventEmitter {
+  queueMicrotask(() => real.off("error", ignore));
+  return real.on("error", ignore);
+}
+
+function ignore(): void {}
 
 /** Returns the error for a query of the application's function that must not go past its handle to the pool. */
 function refusalOf(scope: Scope | undefined, pool: Lender): Error | undefined {

@@ -64,10 +64,13 @@ for (const [decider, other] of [
     await registerOrders();
     const id = manager.newTx();
     const tx = branchId(id, decider);
+    // Without a claim, recovery could take the prepared branch for a dead client's, and refuse the transaction.
+    const deciding = await { orders, stock }[decider].begin(id, limits);
+    await deciding.claim();
     const branch = await follow(tx);
     assert.match(await manager.server.acknowledge(tx), /needs no attention/);
     await branch.settle("aborted");
-    await decide(id, decider, other);
+    assert.equal(await deciding.commit([branchId(branchId(id, other), decider)]), "committed");
     assert.deepEqual(await listed(), [`${tx} committed ${other} contrary`]);
     assert.equal(await manager.server.acknowledge(tx), "");
     assert.deepEqual(await listed(), []);

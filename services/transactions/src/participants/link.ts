@@ -3,6 +3,8 @@
 import type { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 
+import { PostgresRequest } from "./postgres-request.ts";
+
 export type Callback = (error: unknown, result?: unknown, fields?: unknown) => void;
 
 /** The members that we use of a driver's connection. Each of the optional ones belongs to only one driver. */
@@ -13,6 +15,7 @@ interface DriverConnection extends EventEmitter {
   end(): Promise<void>;
   destroy(): void;
   readonly connection?: { readonly stream: Duplex };
+  readonly pipeline?: boolean;
   getTransactionStatus?(): string | null;
   readonly stream?: Duplex;
   unprepare?(query: unknown): void;
@@ -32,6 +35,8 @@ export class Link {
   readonly session: object;
   /** Is set by {@link destroy}, and resolves when the driver knows that the connection is gone. */
   closed: Promise<unknown> | undefined;
+  /** The driver's own `query`, since a lease may replace that of the connection. */
+  private readonly query: DriverConnection["query"];
   private running = 0;
   /** Whether the driver has given up on a statement, as after its own timeout. The server may still be running it. */
   private hasGivenUp = false;
@@ -43,6 +48,7 @@ export class Link {
     else if (real.unprepare) this.driver = "mysql2";
     else if (real.info) this.driver = "mariadb";
     else throw new TypeError("its ORM must use the driver pg (8.21 or newer, without pg-native), mysql2 or mariadb");
+    this.query = real.query.bind(real);
     this.session = this.driver === "mariadb" ? real.info! : real;
   }
 
@@ -64,13 +70,17 @@ export class Link {
     };
   }
 
+  /** Calls the driver's method with these very arguments. */
+  pass(method: "query" | "execute", ...args: unknown[]): unknown {
+    return method === "query" ? this.query(...args) : this.real.execute(...args);
+  }
+
   /** Passes a query to the driver, and calls `done` once with its error or result. */
   call(method: "query" | "execute", query: unknown, values: unknown, done: Callback): unknown {
-    const { real } = this;
     const onEnd = this.track(done);
     try {
-      if (this.driver !== "mariadb") return real[method](query, values, onEnd);
-      return Promise.resolve(real[method](query, values)).then((result) => onEnd(null, result), onEnd);
+      if (this.driver !== "mariadb") return this.pass(method, query, values, onEnd);
+      return Promise.resolve(this.pass(method, query, values)).then((result) => onEnd(null, result), onEnd);
     } catch (error) {
       return onEnd(error);
     }
@@ -79,7 +89,11 @@ export class Link {
   /** Sends a request of ours, and resolves to the driver's result. */
   send(query: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.call("query", query, undefined, (error, result) => (error ? reject(error) : resolve(result)));
+      const start = () =>
+        this.call("query", query, undefined, (error, result) => (error ? reject(error) : resolve(result)));
+      // `pg` prints a warning if a third statement is queued, such as a rollback behind a probe and a query.
+      if (this.driver === "pg" && this.running > 1) this.real.once("drain", start);
+      else start();
     });
   }
 
@@ -87,6 +101,8 @@ export class Link {
   async rows(sql: string): Promise<readonly (readonly string[])[]> {
     // The casts are safe because these are the shapes of the drivers' results.
     if (this.driver !== "pg") return (await this.send({ sql, ...AS_TEXT })) as string[][];
+    if (!this.real.pipeline) return (await this.send(new PostgresRequest(sql))) as string[][];
+    // In its pipeline mode, `pg` accepts only its own class of query.
     const results = [await this.send(sql)].flat() as { rows: Record<string, string>[] }[];
     return results.flatMap(({ rows }) => rows.map((row) => Object.values(row)));
   }

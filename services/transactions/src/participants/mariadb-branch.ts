@@ -50,8 +50,8 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       // Without autocommit, our check after the commit would leave a transaction open.
       autocommit: "1",
       // The server closes the session of a client that hangs, and rolls back its branch unless it is prepared.
-      wait_timeout: `least(@@wait_timeout, ${seconds(limits.idleMs)})`,
-      innodb_lock_wait_timeout: `least(@@innodb_lock_wait_timeout, ${seconds(limits.lockMs)})`,
+      wait_timeout: `CAST(least(@@wait_timeout, ${seconds(limits.idleMs)}) AS UNSIGNED)`,
+      innodb_lock_wait_timeout: `CAST(least(@@innodb_lock_wait_timeout, ${seconds(limits.lockMs)}) AS UNSIGNED)`,
       // At `SERIALIZABLE` all reads lock their rows, so no update can be lost. MariaDB's check would only fail every
       // statement that had to wait for a row.
       ...(checksSnapshots && limits.level && { innodb_snapshot_isolation: "0" }),

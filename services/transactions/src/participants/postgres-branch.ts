@@ -5,11 +5,12 @@ import { branchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
 import { type BlockedStatement, type BranchOptions, DatabaseBranch, type Vote } from "./database-branch.ts";
-import { type Callback, isServerError } from "./link.ts";
+import { isServerError } from "./link.ts";
 import { codeOf, destroyAfter, ENABLE_PREPARED, ParticipantError, QUERY_MS } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { endingIn } from "./postgres-endings.ts";
 import { AS_LOGIN, BLOCKED, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
+import { PostgresRequest } from "./postgres-request.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /** SQL that asks whether the branch has written. A row lock counts as a write. */
@@ -140,7 +141,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const end = [...(isPooled ? ["COMMIT"] : []), endOf(outcome, branchId(tx, participant))];
     const all = this.role === "none" ? end : ["RESET ROLE", ...end, `SET role = ${pg.escapeLiteral(this.role)}`];
     // A pooler gets all of this in one request, so that it does not take the connection away in between.
-    for (const request of isPooled ? [new Pipeline(all)] : all) await link.send(request);
+    for (const request of isPooled ? [new PostgresRequest(all)] : all) await link.send(request);
   }
 
   protected cancel(): Promise<void> {
@@ -170,38 +171,6 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     } finally {
       link.real.off("notice", onNotice);
     }
-  }
-}
-
-/** Several statements in one request of the extended protocol. Unlike one text, it may include `COMMIT PREPARED`. */
-class Pipeline implements pg.Submittable {
-  /** The driver sets this member. */
-  callback: Callback | undefined;
-  private readonly statements: readonly string[];
-
-  constructor(statements: readonly string[]) {
-    this.statements = statements;
-  }
-
-  submit(connection: pg.Connection): void {
-    connection.stream.cork();
-    for (const text of this.statements) {
-      connection.parse({ name: "", text, types: [] }, true);
-      connection.bind({}, true);
-      connection.execute({}, true);
-    }
-    connection.sync();
-    connection.stream.uncork();
-  }
-
-  handleCommandComplete(): void {}
-
-  handleError(error: Error): void {
-    this.callback?.(error);
-  }
-
-  handleReadyForQuery(): void {
-    this.callback?.(null);
   }
 }
 
