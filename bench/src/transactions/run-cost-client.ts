@@ -91,7 +91,7 @@ for (const method of ["_write", "_writev"] as const) {
   });
 }
 await LOADS[load]();
-for (let done = 0; load !== "setUp" && done < WARM_UP; done += CALLERS) {
+for (let left = load === "setUp" ? 0 : WARM_UP; left > 0; left -= CALLERS) {
   await Promise.all(Array.from({ length: CALLERS }, () => LOADS[load]()));
 }
 process.on("message", () => void round()).on("disconnect", () => process.exit());

@@ -9,7 +9,9 @@ import { nameAt, txIdOf } from "@quorate/commit/ledger";
 import { Enlistment } from "../enlist/enlistment.ts";
 import type { Adapter, HandleOf, OrmName } from "../enlist/orm.ts";
 import { type Scope, scopes } from "../enlist/pools.ts";
+import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
+import type { Link } from "../participants/link.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
@@ -149,23 +151,19 @@ export class Transaction<T = unknown> {
   joinedRuns = 0;
   /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
   private joinedFailure: { readonly cause: unknown } | undefined;
-  private readonly name: AttemptOptions["name"];
+  private readonly options: AttemptOptions;
   private naming: Naming | undefined;
-  private readonly participants: Connections;
-  private readonly readKeys: ReadKeys;
   /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
   private readonly spaces = new Map<string, KeyspaceWork>();
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
   private onAllVotes: (() => void) | undefined;
 
-  constructor(job: Job<T>, { name, participants, limits, readKeys, contender, interrupt }: AttemptOptions) {
+  constructor(job: Job<T>, options: AttemptOptions) {
+    this.options = options;
     this.job = job;
-    this.name = name;
-    this.participants = participants;
-    this.limits = limits;
-    this.readKeys = readKeys;
-    this.interrupt = interrupt;
-    this.waits = new Waits(contender, job.orms.length, interrupt);
+    this.limits = options.limits;
+    this.interrupt = options.interrupt;
+    this.waits = new Waits(options.contender, job.orms.length, options.interrupt);
   }
 
   get id(): TxId {
@@ -175,11 +173,6 @@ export class Transaction<T = unknown> {
   /** The database that stores the commit decision if there are several participants, or undefined if the cluster does. */
   get decider(): string | undefined {
     return this.named.decider;
-  }
-
-  /** Returns the name under which a participant knows the transaction. */
-  idAt(participant: string): TxId {
-    return nameAt(participant, this.id, this.decider);
   }
 
   /** Names of the participants in which this transaction has a branch. */
@@ -208,7 +201,7 @@ export class Transaction<T = unknown> {
 
   /** Whether a name that was unknown when the work used it has been registered since. */
   get isOutdated(): boolean {
-    const { missing, participants, spaces } = this;
+    const [{ missing, spaces }, { participants }] = [this, this.options];
     return (
       missing.some((name) => participants.has(name)) || [...spaces.keys()].some((name) => participants.isKeyspace(name))
     );
@@ -253,17 +246,24 @@ export class Transaction<T = unknown> {
     this.hooks.calls.push(hook);
   }
 
+  /** Adds the branch that an ORM is about to begin on its connection. */
+  addBranch(database: Database, link: Link): DatabaseBranch {
+    const branch = database.branchOn(link, nameAt(database.name, this.id, this.decider), this.limits);
+    this.branches.set(database.name, Promise.resolve(branch));
+    return branch;
+  }
+
   onVote(): void {
     if (this.enlistments.every(({ state }) => state === "voted")) this.onAllVotes?.();
   }
 
   /** Takes an error of the application's function, or of an ORM's transaction function. */
-  onThrown(error: unknown): void {
+  onThrown(thrown: unknown): void {
     // After the commit, the error comes from one of the ORM's hooks, and is logged like that of our own.
-    if (this.hasCommitted) this.hooks.calls.push(() => Promise.reject(error));
+    if (this.hasCommitted) this.hooks.calls.push(() => Promise.reject(thrown));
     if (this.isClosed) return;
-    this.thrown ??= error;
-    this.interrupt(error);
+    this.thrown ??= thrown;
+    this.interrupt(thrown);
   }
 
   /** Notes that a nested call of `run` has failed. */
@@ -329,12 +329,14 @@ export class Transaction<T = unknown> {
 
   /** Begins a branch without an ORM. If `types` are given, the participant must have one of them. */
   begin(name: string, ...types: readonly Type[]): Promise<Branch> {
-    const begun = this.participant(name, ...types).then<Branch>((each) => each.begin(this.idAt(name), this.limits));
+    const begun = this.participant(name, ...types).then<Branch>((each) =>
+      each.begin(nameAt(name, this.id, this.decider), this.limits),
+    );
     return this.noted(name, begun);
   }
 
   private get named(): Naming {
-    return (this.naming ??= this.name(this.job.orms.map(({ name }) => name)));
+    return (this.naming ??= this.options.name(this.job.orms.map(({ name }) => name)));
   }
 
   /** Opens each ORM's transaction within the one before, so that the function runs in the async contexts of them all. */
@@ -372,9 +374,9 @@ export class Transaction<T = unknown> {
   private keyspace(name: string): KeyspaceWork {
     const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;
-    const work = new KeyspaceWork((range, signal) => this.noted(name, this.readKeys(name, range, signal)));
+    const work = new KeyspaceWork((range, signal) => this.noted(name, this.options.readKeys(name, range, signal)));
     if (this.isClosed) work.close();
-    (this.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
+    (this.options.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
     return work;
   }
 
@@ -396,7 +398,7 @@ export class Transaction<T = unknown> {
     name: string,
     ...types: readonly Of[]
   ): Promise<Extract<OpenParticipant, { type: Of }>> {
-    const participant = await this.participants.get(name);
+    const participant = await this.options.participants.get(name);
     if (participant === undefined) {
       this.missing = [...this.missing, name];
       throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
@@ -414,11 +416,7 @@ export class Transaction<T = unknown> {
   }
 }
 
-interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
+type Deferred = Readonly<{ promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void }>;
 
 /** Returns a promise with the functions that settle it. Its rejection need not be handled. */
 function deferred(): Deferred {

@@ -41,7 +41,7 @@ import {
 } from "./run.ts";
 import { prometheusText, type TransactionStats } from "./stats.ts";
 import { Stop } from "./stop.ts";
-import type { DistributedTransaction, Job, Transaction } from "./transaction.ts";
+import { type DistributedTransaction, type Job, Transaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
@@ -297,9 +297,10 @@ export class Transactions<Participants extends Addresses = Addresses> {
 
   /** The attempt on whose behalf the calling code runs, even if it has ended. An ORM's after-commit hooks have none. */
   private get current(): Transaction | undefined {
-    let scope = scopes.getStore();
-    while (scope !== undefined && scope.tx.job.owner !== this) scope = scope.tx.job.outer;
-    return scope?.enlistment && scope.tx.hasCommitted ? undefined : scope?.tx;
+    for (let scope = scopes.getStore(); scope?.tx instanceof Transaction; scope = scope.tx.job.outer) {
+      if (scope.tx.job.owner === this) return scope.enlistment && scope.tx.hasCommitted ? undefined : scope.tx;
+    }
+    return undefined;
   }
 
   /** @throws TypeError or RangeError for an invalid argument of `run`, or QuorateError `cancelled` */

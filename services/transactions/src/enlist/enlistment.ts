@@ -10,10 +10,11 @@ import { QuorateError } from "@quorate/calls";
 import { messageOf } from "@quorate/kernel";
 
 import { ended } from "../client/aborted.ts";
-import type { Transaction } from "../client/transaction.ts";
+import type { Hooks } from "../client/hooks.ts";
+import type { Waits } from "../client/waits.ts";
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { type Callback, Link } from "../participants/link.ts";
-import { ParticipantError } from "../participants/participant.ts";
+import { type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { Lease, type LeaseHolder, type Route } from "./lease.ts";
 import type { Adapter } from "./orm.ts";
 import { type Lender, scopes } from "./pools.ts";
@@ -27,6 +28,22 @@ const NO_BEGIN =
 const ENDED_EARLY =
   "the application has ended the transaction: return from the function to commit, or throw to roll back";
 
+/** What an enlistment uses of the class `Transaction`, which describes these members. */
+interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAborted" | "hasCommitted", boolean>> {
+  readonly job: { readonly isStrict: boolean };
+  readonly enlistments: readonly Enlistment[];
+  readonly limits: BranchLimits;
+  readonly waits: Waits;
+  readonly hooks: Hooks;
+  readonly worked: { readonly promise: Promise<void> };
+  readonly decided: { readonly promise: Promise<void> };
+  addBranch(database: Database, link: Link): DatabaseBranch;
+  noteFailure(name: string, error: unknown, waitedMs: number): void;
+  onVote(): void;
+  onThrown(error: unknown): void;
+  interrupt(reason: unknown): void;
+}
+
 export class Enlistment implements LeaseHolder {
   readonly name: string;
   readonly lender: Lender;
@@ -35,7 +52,7 @@ export class Enlistment implements LeaseHolder {
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
-  private readonly tx: Transaction;
+  private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
   /** The lease on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
@@ -45,7 +62,7 @@ export class Enlistment implements LeaseHolder {
   /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
   private isAnswered = false;
 
-  constructor(tx: Transaction, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
+  constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
     this.name = database.name;
     this.tx = tx;
     this.database = database;
@@ -118,7 +135,7 @@ export class Enlistment implements LeaseHolder {
   private async transact(options: unknown, onOpen: (handle: unknown) => void): Promise<void> {
     const { tx, adapter } = this;
     const work = async (handle: unknown): Promise<void> => {
-      tx.checkOpen();
+      if (tx.isClosed) throw ended();
       if (this.state !== "active") throw this.failWith(NO_BEGIN);
       onOpen(handle);
       await tx.worked.promise;
@@ -135,10 +152,8 @@ export class Enlistment implements LeaseHolder {
   }
 
   private async begin(lease: Lease, sql: string): Promise<void> {
-    const { tx, name } = this;
     this.leased = lease;
-    this.branch = this.database.branchOn(lease.link, tx.idAt(name), tx.limits);
-    tx.branches.set(name, Promise.resolve(this.branch));
+    this.branch = this.tx.addBranch(this.database, lease.link);
     try {
       await this.branch.begin(sql);
     } catch (error) {

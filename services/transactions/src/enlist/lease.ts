@@ -141,6 +141,7 @@ export class Lease {
       const command = /\w*/.exec(sql)![0].toUpperCase();
       const result =
         driver === "pg" ? { command, rowCount: null, rows: [], fields: [] } : { affectedRows: 0, insertId: 0 };
+      // oxlint-disable-next-line promise/no-callback-in-promise -- The caller uses the driver's callbacks.
       (route.type === "answered" ? route.answer : Promise.reject(route.error)).then(() => done(null, result), done);
       return driver === "mysql2" ? new EventEmitter() : undefined;
     };

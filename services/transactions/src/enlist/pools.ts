@@ -6,9 +6,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { EventEmitter } from "node:events";
 
-import type { Transaction } from "../client/transaction.ts";
-import type { Enlistment } from "./enlistment.ts";
-
 type Method = (...args: unknown[]) => unknown;
 
 /** A pool whose methods we have wrapped. */
@@ -16,9 +13,12 @@ export type Lender = Record<string, Method>;
 
 /** Tells a pool on whose behalf it is called. */
 export interface Scope {
-  readonly tx: Transaction;
+  readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
-  readonly enlistment?: Enlistment;
+  readonly enlistment?: {
+    isWaitingFor(pool: Lender): boolean;
+    lease(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
+  };
 }
 
 export const scopes: AsyncLocalStorage<Scope | undefined> = new AsyncLocalStorage();
@@ -97,6 +97,7 @@ function wrapTaking(
     });
     const leased = enlistment?.lease(taken, release) ?? taken;
     if (callback === undefined) return leased;
+    // oxlint-disable-next-line promise/no-callback-in-promise -- The caller uses the driver's callbacks.
     return void leased.then((connection) => callback(null, connection, Object(connection).release), callback);
   };
 }

@@ -8,7 +8,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
-import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "../client/index.ts";
+import type { TransactionRunOptions, DistributedTransaction, Transactions } from "../client/index.ts";
 import { addressOf, type Orders, PooledClient } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";

@@ -7,7 +7,7 @@ import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
-import { Transactions } from "../client/index.ts";
+import type { Transactions } from "../client/index.ts";
 import { addressOf, PooledClient, send, type Stock } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";

@@ -10,7 +10,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
-import { type DistributedTransaction, Transactions } from "../client/index.ts";
+import type { DistributedTransaction, Transactions } from "../client/index.ts";
 import { addressOf, type Orders, PooledClient, send } from "../enlist/pools.fixture.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
