@@ -190,6 +190,12 @@ test("an error that arrives together with the login does not end the process", a
   await single(t, { orders: { verify } }).run((tx) => both(tx, 1));
 });
 
+test("a connection of an unknown driver is refused, and returns to its pool", async (t) => {
+  const { run, orders } = single(t);
+  orders.on("connect", (client) => (client.getTransactionStatus = undefined));
+  for (const _ of range(2)) await assert.rejects(run(assert.fail), /must use the driver pg/);
+});
+
 test("listeners of one run do not stay on the connection", async (t) => {
   const { run } = single(t);
   const listen = () => run(async ({ orders }) => orders.on("error", () => {}).listenerCount("error"));

@@ -90,7 +90,9 @@ export class Enlistment implements LeaseHolder {
       return lease.connection;
     } catch (error) {
       lease?.link.destroy();
-      lease?.release();
+      // Without a lease, either the pool has failed or the connection is one of an unknown driver.
+      if (lease === undefined) taken.then(giveBack).catch(() => {});
+      else lease.release();
       throw this.failWith(error);
     }
   }
