@@ -16,7 +16,7 @@ const NEVER_REPLACED = "raft-I5: committed entries are never replaced";
  * @throws MalformedInput if a check fails.
  */
 export function checkAppend(
-  { entries, prevIndex, prevTerm, term: leaderTerm }: Extract<Message, { type: "append" }>,
+  { commit, entries, prevIndex, prevTerm, term: leaderTerm }: Extract<Message, { type: "append" }>,
   log: Log,
   commitIndex: Index,
 ): void {
@@ -28,6 +28,10 @@ export function checkAppend(
   if (prevIndex > commitIndex) return;
   demandAgreement((log.termAt(prevIndex) ?? prevTerm) === prevTerm, NEVER_REPLACED);
   if (prevIndex === commitIndex) return;
+  // A compacted entry cannot be compared, but its term was at most the base's (raft-I13). Only what the leader has
+  // committed counts here, because a deposed leader may have uncommitted entries with a higher term (figure 8).
+  const compacted = Math.min(commit, log.base.index, prevIndex + entries.length) - prevIndex;
+  if (compacted >= 0) demandAgreement((entries[compacted - 1]?.term ?? prevTerm) <= log.base.term, NEVER_REPLACED);
   const first = Math.max(prevIndex + 1, log.firstIndex);
   const committed = entries.slice(first - prevIndex - 1, commitIndex - prevIndex);
   const isSame = log.countMatching(first, committed) === committed.length;

@@ -75,6 +75,20 @@ test("raft-I5: a follower notices a leader with another committed entry, also in
   }
 });
 
+test("raft-I5: a follower notices a committed entry whose term is too high for an index that it has compacted", () => {
+  const harness = new Harness([1, 2, 2, 2]);
+  harness.receive("b", append(2, 4, 2, [], 4));
+  harness.raft.log.compact(4);
+  // A delayed append, one that leads beyond the base, and two with a deposed leader's uncommitted entries.
+  harness.receive("c", append(3, 1, 1, entriesOf(2), 4));
+  harness.receive("c", append(3, 3, 2, entriesOf(2, 3), 5));
+  harness.receive("c", append(3, 1, 1, entriesOf(3), 1));
+  harness.receive("c", append(3, 2, 3, [], 1));
+  for (const message of [append(3, 1, 1, entriesOf(2, 3), 3), append(3, 2, 3, [], 3)]) {
+    assert.throws(() => harness.receive("c", message), Divergence);
+  }
+});
+
 test("raft-R12, raft-I5: replacing a committed entry is an error", () => {
   const harness = new Harness([1, 1]);
   harness.receive("b", append(1, 2, 1, [], 2));
