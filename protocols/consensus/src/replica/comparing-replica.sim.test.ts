@@ -223,6 +223,33 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     }
   });
 
+  for (const [history, epoch, last] of [
+    ["fewer batches", 1, 1],
+    ["more batches", 1, 9],
+    ["an earlier epoch", 0, 2],
+    ["a later epoch", 5, 2],
+  ] as const) {
+    test(`${engine}: a member serves again after it has fetched a state with ${history} in its session`, () => {
+      const cluster = new Cluster(engine);
+      const node = cluster.followers[0]!;
+      for (const command of ["one", "two"]) cluster.ask(node, command);
+      for (const other of NODES.filter((each) => each !== node)) {
+        const sessions = cluster.at(other).execution["state"].nodes;
+        sessions.open(node, epoch);
+        sessions.record(node, last, 0, []);
+      }
+      const answers: string[] = [];
+      cluster.sim.request(node, cluster.execution("waiting"), ({ type }) => answers.push(type));
+      cluster.ask(node, { type: "refresh", reason: "its history differs" });
+      cluster.sim.runFor(5000);
+      assert.deepEqual([answers, cluster.ask(node, "three")], [["sessionLost"], "executed"]);
+      cluster.restart(node);
+      assert.equal(cluster.ask(node, "four"), "executed");
+      cluster.assertEqual();
+      assert.deepEqual(cluster.journal(node), ["one", "two", "three", "four"]);
+    });
+  }
+
   test(`${engine}: a difference is found while commands never pause`, () => {
     const cluster = new Cluster(engine);
     const { leader, sim } = cluster;

@@ -423,6 +423,11 @@ export class Execution<R> {
     return this.state.nodes.lastOf(client, epoch);
   }
 
+  /** Returns the epoch of a node's session, or -1 if it has none. */
+  epochOf(client: NodeId): number {
+    return this.state.nodes.epochOf(client);
+  }
+
   /**
    * Returns the stored outcomes of an executed batch. They are kept only until the node that sent the batch has
    * acknowledged them.

@@ -20,7 +20,7 @@ export interface OwnBatch {
 }
 
 export class Outbox {
-  /** This replica's epoch: how many times it has started. */
+  /** This replica's epoch, which rises at each start, and when its session is lost (replica-S2). */
   epoch = 0;
   /** Total size of the commands in the outbox. */
   bytes = 0;
@@ -170,6 +170,11 @@ export class Outbox {
     if (sequence <= this.sent) this.inflightBytes -= batch.data.length;
     else this.sent = sequence;
     return batch;
+  }
+
+  /** Whether these batches fit a state in which this epoch's batches up to number `last` are executed. */
+  canContinueAfter(last: number): boolean {
+    return last >= this.applied && last <= this.everSent;
   }
 
   /** Removes all commands, and returns their requests. */

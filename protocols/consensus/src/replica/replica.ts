@@ -76,7 +76,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   readonly execution: Execution<R>;
 
   protected readonly config: ReplicaConfig;
-  readonly outbox: Outbox = new Outbox();
+  outbox: Outbox = new Outbox();
   private readonly proposed: ProposedBatches = new ProposedBatches();
   protected readonly reads: Reads = new Reads();
   private readonly leaderRequests: LeaderRequests = new LeaderRequests();
@@ -122,7 +122,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.execution.seal;
   }
 
-  /** This replica's epoch: how many times it has started. */
+  /** This replica's epoch, which rises at each start, and when its session is lost (replica-S2). */
   get epoch(): number {
     return this.outbox.epoch;
   }
@@ -188,8 +188,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   onStart(ctx: Ctx<L, R>): void {
-    this.outbox.epoch++;
-    this.bootPosition = ctx.persist({ type: "boot", epoch: this.outbox.epoch });
+    this.beginEpoch(ctx, this.epoch + 1);
     // If snapshot pieces were recovered without a final `snapshot` record, the restart has interrupted their transfer.
     // Resume it if possible.
     const { origin, state } = this.pending ?? {};
@@ -324,6 +323,14 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   urgent(message: ReplicaMessage<L>): ReplicaMessage<L> | undefined {
     return urgentForm(message, this.log);
+  }
+
+  /** Numbers this node's batches from 1 again, in a new session (replica-S2). */
+  private beginEpoch(ctx: Ctx<L, R>, epoch: number): void {
+    this.outbox = new Outbox();
+    this.outbox.epoch = epoch;
+    this.isBooted = false;
+    this.bootPosition = ctx.persist({ type: "boot", epoch });
   }
 
   // Requests of this node's users.
@@ -540,10 +547,25 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     // Write the next checkpoint early. Until then, the installed snapshot takes up space on disk twice.
     this.compaction.abandon();
     this.compaction.checkpoints.hasten();
+    this.renewSessionIfLost(ctx);
     settleRestored(ctx, this.outbox, this.execution);
     this.endIfSealed(ctx);
     ctx.note({ type: "restored", index: this.applied });
     ctx.outputEagerly({ type: "restored", index: this.applied });
+  }
+
+  /**
+   * Begins a new epoch if an installed snapshot disagrees with this node on which of its batches were executed, as one
+   * from another history does. Otherwise every further batch would be skipped as early or as repeated (replica-S2).
+   */
+  private renewSessionIfLost(ctx: Ctx<L, R>): void {
+    const { outbox, execution, epoch } = this;
+    const recorded = execution.epochOf(ctx.self);
+    if (recorded <= epoch && outbox.canContinueAfter(execution.lastOf(ctx.self, epoch))) return;
+    for (const id of outbox.clear(ctx.self)) ctx.replyEagerly(id, { type: "sessionLost" });
+    // The leader's answers to these requests would name the old epoch, and be ignored.
+    this.leaderRequests.abandon(ctx, this.leader);
+    this.beginEpoch(ctx, Math.max(epoch, recorded) + 1);
   }
 
   private install({ index }: SnapshotMeta): void {
