@@ -1,5 +1,5 @@
 /**
- * `npm run pack`: makes one package, `quorate`, of all workspaces, for `npm install ./quorate-VERSION.tgz`. Needs a build.
+ * `npm run pack`: makes one package, `quorate`, of all workspaces, for `npm install ./quorate-VERSION.tgz`. Needs a current build.
  *
  *     node tools/pack.mjs [--cached] [DIRECTORY FOR THE PACKAGE]
  *
@@ -15,7 +15,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { BUILD, builtFrom } from "./build.mjs";
+import { BUILD, builtFrom, isBuilt } from "./build.mjs";
 import { lmdbBinaries } from "./build/lmdb.mjs";
 import { dependencies, entries, manifest, peers } from "./build/manifest.mjs";
 import { writeBrowserCode } from "./pack/browser-code.mjs";
@@ -28,6 +28,14 @@ import { writeTypeFiles } from "./pack/type-files.mjs";
 const { values, positionals } = parseArgs({ options: { cached: { type: "boolean" } }, allowPositionals: true });
 const OUTPUT = path.resolve(positionals[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
+
+// Building here would delete files under the tests that pack or run the build at the same time.
+if (!isBuilt()) {
+  console.error(
+    "The build is missing or older than its sources. Use `npm run pack`, or run `node tools/setup.mjs` first.",
+  );
+  process.exit(1);
+}
 
 const PEERS = Object.keys(peers);
 
