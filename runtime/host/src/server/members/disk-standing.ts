@@ -25,7 +25,8 @@ import {
   writeSmallFile,
 } from "@quorate/storage";
 
-import { DIVERGED, HostError } from "../../core/errors.ts";
+import { HostError } from "../../core/errors.ts";
+import { readPage } from "./page-file.ts";
 
 const JOINS = "JOINS";
 const INDEPENDENT = "INDEPENDENT";
@@ -106,13 +107,20 @@ export function rejectionOf(dataDir: string): string | undefined {
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
 }
 
+/** Whether a directory's log has diverged from its leader's. Such a disk names itself as its ban's witness (admission-A5). */
+export function hasDiverged(dataDir: string): boolean {
+  const page = readPage(dataDir);
+  return page?.ban?.type === "outdated" && page.ban.peer === page.name;
+}
+
 /** Returns the time of day, in milliseconds, at which data with writes that the cluster has lost was last set aside here. */
 export function divergedAt(dataDir: string): number | undefined {
   const names = fs.existsSync(dataDir) ? fs.readdirSync(dataDir).toSorted() : [];
-  const last = names.findLast(
-    (name) => name.startsWith(SET_ASIDE) && rejectionOf(path.join(dataDir, name)) === DIVERGED,
-  );
-  return last === undefined ? undefined : Math.floor(fs.statSync(path.join(dataDir, last, REJECTED)).mtimeMs);
+  const last = names
+    .filter((name) => name.startsWith(SET_ASIDE))
+    .map((name) => path.join(dataDir, name))
+    .findLast((aside) => rejectionOf(aside) !== undefined && hasDiverged(aside));
+  return last === undefined ? undefined : Math.floor(fs.statSync(path.join(last, REJECTED)).mtimeMs);
 }
 
 /**

@@ -21,6 +21,7 @@ import { checkRejoin, type Damage } from "../health/damage.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { Transport } from "../transport/transport.ts";
 import {
+  hasDiverged,
   isMarkedFounder,
   isMarkedJoiner,
   markIndependent,
@@ -167,8 +168,7 @@ export class NodeAdmission {
     if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
     if (verdict.type === "outdated") return undefined;
     if (verdict.type === "replaced") {
-      const ban = this.damage === undefined ? readPage(dataDir)?.ban : undefined;
-      const reason = ban?.peer === name ? DIVERGED : "it was outdated, and the cluster has gone on without it";
+      const reason = hasDiverged(dataDir) ? DIVERGED : "it was outdated, and the cluster has gone on without it";
       return rejectDirectory(dataDir, this.damage?.finding ?? reason);
     }
     if (verdict.type === "superseded" && (!this.process!.standing!.hasServed || isUnused?.() === true)) {
