@@ -510,7 +510,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   planted(
     "ignores-fork",
     "the heir is a disk that has served since the restore (admission-A11)",
-    ["I11"],
+    ["detected-fork"],
     IgnoresFork,
     { disasters: 4, deedMs: 300 },
   ),

@@ -152,7 +152,7 @@ export class Disasters {
 
   /**
    * Whether the members could detect every fork among these snapshots. Raft's and Zab's logs show one unless a term is used twice.
-   * Otherwise it takes a sighting (see "What cannot be detected" in PROTOCOL.md).
+   * Otherwise it takes a sighting. Other snapshots are not put back, because nothing is promised for them (admission-A11).
    */
   private isDetectable(volumes: readonly Volume[]): boolean {
     const logs = volumes.map((volume) => ({ volume, ...volume.read(this.engine) }));

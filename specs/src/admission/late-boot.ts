@@ -3,7 +3,9 @@
  *
  * The first machines may notice nothing and serve, so the history can fork, and the {@link Truth} no longer has one log to
  * compare with. This class therefore takes over the checks for the rest of the run: every write that is acknowledged after the
- * restore is kept (admission-I11), and in the end all members vote in one cluster and have the same log.
+ * restore is kept, and in the end all members vote in one cluster and have the same log.
+ *
+ * The protocol does not guarantee that. These checks test only the forks that can be detected, which `Disasters` selects.
  */
 
 import type { EngineName, Entry, Index } from "@quorate/consensus";
@@ -80,7 +82,7 @@ export class LateBoot {
   }
 
   private fail(text: string): void {
-    this.run.settle({ type: "broken", broken: { invariant: "admission-I11", text } });
+    this.run.settle({ type: "broken", broken: { invariant: "admission-detected-fork", text } });
   }
 }
 

@@ -89,6 +89,13 @@ test("a disk whose log has diverged abstains, and keeps its data until the other
   assert.deepEqual(restarted.standing.verdict, { type: "replaced" });
 });
 
+test("the latest log is the heir if every disk has witnessed a fork", () => {
+  const node = witness({}, { ledRunMs: 101 });
+  const sightings = [{ diskId: "n1", state: { ...pageOf("n1").disk, starts: 9, startedMs: 100 } }];
+  hearRolledBack(node, { ledRunMs: 101, sightings, end: { term: 3, index: 1 } });
+  assert.equal(node.standing.heir, "n2");
+});
+
 test("the peers' positions are stored soon after an election", () => {
   const node = new TestNode(pageOf("n1"));
   node.hear(reportOf("n2"));

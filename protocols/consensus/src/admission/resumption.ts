@@ -4,7 +4,7 @@
  *
  * A rolled-back disk abstains, because an absent member may hold writes that it has forgotten. If every voter is present,
  * there is no such member, and the latest of their logs is the best that exists. The disk with that log is the *heir*.
- * But if the earlier snapshots have served before a later one was up, the heir is one of them, because clients rely on those writes.
+ * But if the earlier snapshots have served before a later one was up, and that shows, the heir is one of them, because clients rely on those writes.
  *
  * The disks cannot simply vote again. They would use terms a second time, and two older logs could outvote the latest one.
  * So the heir alone continues its log, as a new cluster that replaces the old one, and the others rejoin with empty disks.
