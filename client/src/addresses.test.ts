@@ -10,7 +10,10 @@ test("without a cluster at the default addresses, the error says how to start on
   const error = Object.assign(new Error("no route"), { code: "EHOSTUNREACH" });
   t.mock.method(GrpcConnection, "open", () => Promise.reject(error));
   for (const [addresses, message] of [
-    ["127.0.0.1:7502,127.0.0.1:7522,127.0.0.1:7542", /start them with `npx quorate up` \(no route to the host\)$/],
+    [
+      "127.0.0.1:7502,127.0.0.1:7522,127.0.0.1:7542",
+      /start them with `npx quorate up`, or .* postgres:\S+ \(no route to the host\)$/,
+    ],
     ["127.0.0.1:7502", /^no node answers at 127\.0\.0\.1:7502 \(no route to the host\)$/],
   ] as const) {
     await using q = connect(addresses, { timeoutMs: 1 });

@@ -111,5 +111,7 @@ function clusterAt(list: string): Addresses {
 
 /** Returns a hint for the error message when no node answers. There is one only for the default local addresses. */
 export function adviceFor(endpoints: readonly string[]): string | undefined {
-  return endpoints.join(",") === LOCAL ? "start them with `npx quorate up`" : undefined;
+  return endpoints.join(",") === LOCAL
+    ? "start them with `npx quorate up`, or give another address, such as postgres://USER@HOST/DATABASE"
+    : undefined;
 }

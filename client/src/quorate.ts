@@ -69,7 +69,7 @@ export interface ConnectOptions {
    */
   readonly tls?: ClientTls | undefined;
   readonly user?: string | undefined;
-  /** The password of `user`. */
+  /** The password of `user`, or of the user in a `postgres://` address. */
   readonly password?: string | undefined;
   /**
    * Timeout for a call in milliseconds, including retries on other nodes. A large read from etcd does not time out
@@ -130,7 +130,9 @@ export function connectOver(
   checkLogger(logger);
   if (useTimeline !== undefined) checkFlag("useTimeline", useTimeline);
   const cluster = readAddresses(addresses);
-  if ((user === undefined) !== (password === undefined)) {
+  // An address of PostgreSQL can supply the other half of the login, and memory ignores both.
+  const needsBoth = cluster.protocol === "etcd" || cluster.protocol === "zookeeper";
+  if (needsBoth && (user === undefined) !== (password === undefined)) {
     throw new TypeError(user === undefined ? "password needs the user option" : "user needs the password option");
   }
   warnOfUnknownVariables(logger);

@@ -25,7 +25,7 @@ export class Trouble {
     if (code === "closed" || performance.now() - this.warnedAt < REPEAT_MS) return;
     this.warnedAt = performance.now();
     this.isReported = true;
-    const problem = code === "refused" ? "is refused by the cluster" : "cannot reach the cluster";
+    const problem = code === "refused" ? "is refused by the server" : "cannot reach the server";
     this.logger.warn({ code }, `${this.activity} ${problem}, and keeps trying: ${summary}`);
   }
 
@@ -33,7 +33,7 @@ export class Trouble {
     if (!this.isReported) return;
     this.isReported = false;
     // This is a warning too, so that whoever has seen the problem also sees its end.
-    this.logger.warn(`${this.activity} has reached the cluster again`);
+    this.logger.warn(`${this.activity} has reached the server again`);
   }
 }
 

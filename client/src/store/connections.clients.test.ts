@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { inspect } from "node:util";
 
+import { Authority } from "@quorate/testkit/authority";
 import { atEnd } from "@quorate/testkit/cleanup";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
@@ -130,7 +132,7 @@ test("a write of keys that hangs holds up no lock", async (t) => {
   assert.equal(new Set(await writes).size, 10);
 });
 
-test("a full pool with its own parsers lends its settings and hooks, and is left alone", async (t) => {
+test("a full pool with its own parsers lends its settings but not its listeners, and is left alone", async (t) => {
   const { address, name, sql } = await start(t);
   const types = { getTypeParser: () => () => "parsed" };
   const pool = new pg.Pool({
@@ -140,8 +142,10 @@ test("a full pool with its own parsers lends its settings and hooks, and is left
     database: name,
     max: 1,
     types,
+    onConnect: (connection): unknown => connection.query("SET ROLE app"),
   });
-  pool.on("connect", (connection) => void connection.query("SET ROLE app"));
+  const listener = t.mock.fn();
+  pool.on("connect", listener);
   const busy = await pool.connect();
   atEnd(t, () => (busy.release(), pool.end()));
   const q = connect(pool);
@@ -149,6 +153,7 @@ test("a full pool with its own parsers lends its settings and hooks, and is left
   assert.equal(await q.get("a"), "1");
   await q.close();
   assert.equal(await sql("SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'quorate_client'"), "app");
+  assert.equal(listener.mock.callCount(), 1);
   assert.deepEqual((await busy.query("SELECT 1 AS one")).rows, [{ one: "parsed" }]);
   await until(async () => (await sql(`SELECT count(*) ${OWN}`)) === "0");
 });
@@ -170,6 +175,65 @@ test("a wrong login is refused, the options replace it, and no error shows a pas
   assert.doesNotMatch(JSON.stringify(await q.members()), /secret|hunter2/);
   await using secure = connect(wrong, { tls: {}, timeoutMs: 2000 });
   await assert.rejects(secure.get("a"), /does not support SSL/);
+});
+
+test("a login over TLS verifies both sides, and a wrong certificate is not retried", async (t) => {
+  const server = new PostgresServer();
+  atEnd(t, () => server.remove());
+  await server.start();
+  const address = await server.addDatabase("app");
+  const authority = new Authority("database");
+  // For an IP address, some releases of `pg` check the certificate against the name localhost.
+  await server.requireTls(authority.credentials(new URL(address).hostname, "localhost"));
+  const tls = authority.credentials("app");
+  const use = async (...args: Parameters<typeof connect>): Promise<void> => {
+    await using q = connect(...args);
+    await q.put("a", "1", { timeoutMs: Infinity });
+    await q.lock("job", () => {});
+  };
+  await use(address, { tls });
+  await use(`${address.replace(":secret", "")}?sslmode=require`, { tls, password: "secret" });
+  await use(new pg.Pool({ connectionString: address, ssl: { ...tls } }));
+  await assert.rejects(use(address), { code: "refused", message: /pg_hba/ });
+  await assert.rejects(use(address, { tls: { ca: tls.ca } }), { code: "refused", message: /client certificate/ });
+  await assert.rejects(use(`${address}?sslrootcert=missing.pem`), { code: "refused", message: /missing\.pem/ });
+  const stranger = { ...tls, ca: new Authority("other").pem };
+  await assert.rejects(use(`${address}?sslmode=require`, { tls: stranger }), {
+    outcome: "never",
+    message: /certificate/,
+  });
+});
+
+test("a login may take longer than one attempt of a call", async (t) => {
+  const pool = new pg.Pool({ connectionString: (await start(t)).address, onConnect: (): unknown => pause(3600) });
+  await using locker = connect(pool);
+  await using reader = connect(pool);
+  await Promise.all([locker.lock("job", () => {}, LONG), reader.get("a")]);
+});
+
+test("when the server accepts no more connections, a loop of reads costs its client no lock", async (t) => {
+  const { client, name, sql } = await start(t);
+  await sql(`ALTER DATABASE ${name} CONNECTION LIMIT 1`);
+  const q = client();
+  await q.lock(
+    "job",
+    async (lock) => {
+      for (const afterTtl = AbortSignal.timeout(7000); !afterTtl.aborted;) await q.get("a");
+      await lock.put("still", "held");
+    },
+    { ttlMs: 6000 },
+  );
+});
+
+test("a watch finds its change behind more changes of other keys than the store lists", async (t) => {
+  const q = (await start(t)).client();
+  await Promise.all(Array.from({ length: 600 }, (_, n) => q.put(`k/a${n}`, "")));
+  const last = await q.live("k/z");
+  // Once this change has arrived, the map's watch is waiting for the next one.
+  await q.put("k/z", "seen");
+  await until(() => last.get("") === "seen");
+  await q.delete({ prefix: "k/" });
+  await until(() => last.size === 0);
 });
 
 test("a release notifies only the next waiter, and a write makes only the watches of its key read", async (t) => {

@@ -59,6 +59,26 @@ test("a crash of PostgreSQL loses nothing, and holders keep their locks", async 
   await database.client().lock("new", () => {}, { ...LONG, timeoutMs: 20_000 });
 });
 
+test("a restart does not revive a lock that has expired, and a holder with the default TTL keeps its own", async (t) => {
+  const { server, address, at } = await start(t);
+  const [q, dead] = [at(server).client(), at(server).client()];
+  const lost = await hold(t, dead, "lost", SHORT);
+  await dead.close({ timeoutMs: 0 });
+  const db = await session(t, address);
+  await until(() =>
+    fence(db, lost).then(
+      () => false,
+      () => true,
+    ),
+  );
+  const kept = await hold(t, q, "kept");
+  await server.stop();
+  await server.start();
+  await q.get("adopted");
+  await assert.rejects(fence(await session(t, address), lost), { code: "QR001" });
+  await kept.put("still", "held");
+});
+
 test("the promotion of a synchronous standby loses nothing, and holders keep their locks", async (t) => {
   const { primary, both, promote } = await startPair(t);
   const leader = await hold(t, both.client(), "leader", LONG);
@@ -99,6 +119,29 @@ for (const useTimeline of [true, false]) {
     assert.deepEqual(tried, { isAcquired: true, value: [true, true] });
   });
 }
+
+test("after a failover, a new lock waits for its lockDelayMs too", async (t) => {
+  const { primary, standby, at, promote } = await startPair(t);
+  await at(primary).client().put("tables", "exist");
+  await primary.kill().then(promote);
+  const before = performance.now();
+  const grantedAt = await at(standby)
+    .client()
+    .lock("job", () => performance.now(), { ...SHORT, lockDelayMs: 4000 });
+  assert.ok(grantedAt - before >= SHORT.ttlMs + 4000);
+});
+
+test("while the synchronous standby is down, retried registrations leave only one session waiting for it", async (t) => {
+  const { server, at } = await start(t);
+  const q = at(server).client({ timeoutMs: 3000 });
+  await q.put("tables", "exist", { timeoutMs: 20_000 });
+  await server.configure("synchronous_standby_names", "absent");
+  await Promise.all(["a", "b", "c"].map((name) => assert.rejects(q.register("web", name), { code: "unavailable" })));
+  assert.equal(
+    await server.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'"),
+    "1",
+  );
+});
 
 test("two primaries give a lock two holders, and the promoted one issues the higher token", async (t) => {
   const { primary, standby, at, lag, promote } = await startPair(t);

@@ -113,7 +113,8 @@ const KEYS = [
     END`,
   ),
   define(
-    "Lists the keys that have changed. After a gap it gives no list, because each watch has to check its own revision.",
+    `Lists the keys that have changed. Without a list, each watch reads for itself. There is none after a gap, because each watch has to
+    check its own revision, and none from 500 changes on, so that a large write is not sent to every client.`,
     "touched(request jsonb) RETURNS json",
     `DECLARE
       seen bigint := request->>'after'; latest bigint := (SELECT revision FROM head);
@@ -181,10 +182,12 @@ const KEYS = [
     END`,
   ),
   define(
-    "Creates a lease for keys. A repeated request creates a second one, which has no keys and expires.",
+    `Creates a lease for keys. A repeated request creates a second one, which has no keys and expires.
+    It locks the head so that, while a commit waits for a missing standby, retries time out instead of each occupying a session.`,
     "lease(request jsonb) RETURNS json",
     `DECLARE new_id uuid := gen_random_uuid(); new_ttl interval := (request->>'ttlMs')::bigint * interval '1 ms';
     BEGIN
+      PERFORM FROM head FOR UPDATE;
       INSERT INTO leases VALUES (new_id, new_ttl, clock_timestamp() + new_ttl);
       RETURN to_json(new_id);
     END`,
@@ -294,6 +297,7 @@ const LOCKS = [
           IF most_permits IS NULL THEN
             SELECT coalesce(max(permits), 1) INTO most_permits FROM leases WHERE name = wanted AND permits > 1;
           END IF;
+          -- A caller that polls does so less often the more waiters are ahead of it. Counting stops at 50, to keep a long queue cheap.
           IF entry.token < waiter AND ahead < 50 THEN ahead := ahead + 1;
           ELSE EXIT WHEN passed_exclusive + (NOT entry.is_shared)::int >= most_permits;
           END IF;
@@ -383,6 +387,10 @@ const ENTRANCE = [
     `DECLARE former record; jump bigint := 1e6 * date_part('epoch', clock_timestamp());
     BEGIN
       PERFORM pg_advisory_xact_lock(${ADVISORY}, -1);
+      -- A restore adds each primary key after that table's rows. Until then, our rows would collide with those of the dump.
+      IF EXISTS (SELECT FROM unnest('{server,head,gaps,keys,changes,leases}'::text[]) AS name WHERE to_regclass(name || '_pkey') IS NULL) THEN
+        RAISE 'the restore of the tables in ${SCHEMA} has not finished' USING ERRCODE = 'object_not_in_prerequisite_state';
+      END IF;
       SELECT *, xmin = written_by AS is_original INTO former FROM server;
       IF former.started = pg_postmaster_start_time() AND former.is_original THEN RETURN; END IF;
       IF FOUND AND (former.is_original AND former.timeline = current_timeline) IS NOT TRUE THEN former.failed_over := clock_timestamp(); END IF;
@@ -393,8 +401,9 @@ const ENTRANCE = [
       INSERT INTO gaps SELECT revision, jump FROM head WHERE revision < jump;
       UPDATE head SET revision = greatest(revision, jump);
       PERFORM compact((SELECT resumed FROM gaps ORDER BY resumed DESC OFFSET 100 LIMIT 1));
-      -- Nobody could renew during the outage, and this server may have another clock.
-      UPDATE leases SET expires = clock_timestamp() + ttl WHERE ttl > '0';
+      -- Nobody could renew during the outage, and this server may have another clock. But a lock that has expired stays lost, because
+      -- fence may have said so. Leased keys stay, so that instances have time to register again before they vanish from discovery.
+      UPDATE leases SET expires = clock_timestamp() + ttl WHERE ttl > '0' AND (name IS NULL OR expires > clock_timestamp());
     END`,
   ),
   define(

@@ -71,12 +71,12 @@ test("a server that hides its timeline is refused, and the error names the optio
   assert.equal(await q.get("a"), "1");
 });
 
-test("a running client goes on after its tables were dropped or emptied", async (t) => {
+test("a running client goes on after its tables were replaced or emptied", async (t) => {
   const { client, sql } = await start(t);
   const q = client();
   const flags = await q.live("flags/");
   const truncate = "SET search_path = quorate_client; TRUNCATE server, head, gaps, keys, changes, leases";
-  for (const statement of ["DROP SCHEMA quorate_client CASCADE", truncate]) {
+  for (const statement of [`DROP SCHEMA quorate_client CASCADE; ${migration("app")}`, truncate]) {
     const lock = await hold(t, q, "job");
     const after = await q.put("flags/a", "on");
     await until(() => flags.has("a"));
@@ -86,6 +86,43 @@ test("a running client goes on after its tables were dropped or emptied", async 
     await assert.rejects(q.watch("a", { after }), { code: "compacted" });
     assert.ok(await q.lock("job", ({ token }) => token > lock.token));
   }
+});
+
+for (const steps of [["--single-transaction"], ["--section=pre-data", "--section=data", "--section=post-data"]]) {
+  test(`a running client reports missing tables, leaves them to pg_restore ${steps.join(", ")}, and recovers`, async (t) => {
+    const { client, name, server } = await start(t);
+    const q = client();
+    const flags = await q.live("flags/");
+    await q.put("flags/a", "dumped");
+    server.run("pg_dump", "--format=custom", "--file=dump", name);
+    await q.put("flags/a", "later");
+    await until(() => flags.get("a") === "later");
+    await server.sql(`DROP DATABASE ${name} WITH (FORCE)`);
+    await server.addDatabase(name);
+    for (const step of steps) {
+      const message = step === steps[0] ? /tables have disappeared/ : /restore .* has not finished/;
+      await assert.rejects(
+        q.lock("job", () => {}, { timeoutMs: 3000 }),
+        { code: "unavailable", message },
+      );
+      server.run("pg_restore", `--dbname=${name}`, step, "dump");
+    }
+    await until(() => flags.get("a") === "dumped");
+    await q.lock("job", (lock) => lock.put("a", "1"), { ttlMs: 3000 });
+  });
+}
+
+test("an instance that starts during a restore under another name does not disturb it", async (t) => {
+  const { client, name, server } = await start(t);
+  await client().put("a", "dumped");
+  server.run("pg_dump", "--format=custom", "--file=dump", name);
+  await server.sql(`DROP DATABASE ${name} WITH (FORCE)`);
+  await server.addDatabase("restored");
+  const q = client();
+  await assert.rejects(q.get("a"), { code: "refused", message: /does not exist/ });
+  server.run("pg_restore", "--single-transaction", "--dbname=restored", "dump");
+  await server.sql(`ALTER DATABASE restored RENAME TO ${name}`);
+  assert.equal(await q.get("a"), "dumped");
 });
 
 test("the tables stay bounded under steady work, and a quiet watch outlasts the history", async (t) => {

@@ -9,11 +9,6 @@ export interface PostgresPool {
   readonly totalCount: number;
 }
 
-/** A pool is also an event emitter. */
-interface EmittingPool extends PostgresPool {
-  listeners(event: "connect"): readonly unknown[];
-}
-
 /** The options of a `pg.Client` that we read or set. A pool's other options are passed on as they are. */
 interface Settings {
   readonly connectionString?: string | undefined;
@@ -21,7 +16,8 @@ interface Settings {
   readonly port?: number | undefined;
   readonly password?: unknown;
   readonly ssl?: unknown;
-  readonly onConnect?: unknown;
+  /** Prepares each new connection, for example with `SET ROLE`. It may return a promise. */
+  readonly onConnect?: ((client: unknown) => unknown) | undefined;
 }
 
 /** One server of a database, which may be its primary or a standby. */
@@ -32,8 +28,6 @@ export interface Server {
   readonly url?: URL;
   /** Returns the options for a new `pg.Client`. */
   readonly settings: () => Settings;
-  /** Returns the application's functions that prepare each new connection, for example with `SET ROLE`. */
-  readonly hooks: () => readonly unknown[];
 }
 
 interface Login {
@@ -82,13 +76,16 @@ export function serversAt(address: string | readonly string[] | PostgresPool): r
  * @throws TypeError if an option would have no effect.
  */
 export function withLogin(server: Server, { user, password, tls }: Login): Server {
-  if (user === undefined && tls === undefined) return server;
+  if (user === undefined && password === undefined && tls === undefined) return server;
   if (server.url === undefined)
     throw new TypeError("with a pool, set user, password and ssl in the pool's own options");
   const url = new URL(server.url);
   // `pg` lets the URL override its other options.
   if (user !== undefined) url.searchParams.set("user", user);
   if (password !== undefined) url.searchParams.set("password", password);
+  // Managed services hand out addresses that demand TLS. The option meets that demand, because it always verifies the server.
+  if (tls !== undefined && /^(require|verify-ca|verify-full)$/.test(url.searchParams.get("sslmode") ?? ""))
+    url.searchParams.delete("sslmode");
   const rival = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
   if (tls !== undefined && rival !== undefined)
     throw new TypeError(`give either the tls option or ${rival} in the address`);
@@ -97,12 +94,13 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
 
 function serverOfUrl(url: URL, tls?: ClientTls): Server {
   const settings = (): Settings => ({ connectionString: url.href, ssl: tls && { ...tls } });
-  return { endpoint: endpointOf(settings()), url, settings, hooks: () => [] };
+  return { endpoint: endpointOf(settings()), url, settings };
 }
 
 /**
  * Takes a pool's settings, but none of its connections. Otherwise a full pool would keep leases from being renewed, and transactions that
- * wait for a lock could occupy the connection that its holder needs.
+ * wait for a lock could occupy the connection that its holder needs. The pool's `connect` listeners are not run, because nobody awaits their
+ * queries, so closing a connection under one would end the process with an unhandled rejection.
  */
 function serverOfPool(pool: PostgresPool): Server {
   const options: Settings = pool.options;
@@ -110,8 +108,6 @@ function serverOfPool(pool: PostgresPool): Server {
     endpoint: endpointOf(options),
     // The pool hides its password from the spread operator.
     settings: () => ({ ...options, password: options.password }),
-    // The cast is safe because every `pg.Pool` extends EventEmitter.
-    hooks: () => [options.onConnect, ...(pool as EmittingPool).listeners("connect")],
   };
 }
 

@@ -55,7 +55,7 @@ export class Connection {
       const socket: { unref?: () => void; destroy: unknown } = this.client.connection.stream;
       socket.unref?.();
       await connecting;
-      for (const hook of this.server.hooks()) if (typeof hook === "function") await hook(this.client);
+      await this.server.settings().onConnect?.(this.client);
     };
     // The connection outlasts the call that opens it, so it must not keep that call's async context.
     return this.within(wait, detached(connect));

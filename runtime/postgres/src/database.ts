@@ -20,6 +20,7 @@ import {
   QuorateError,
   requestMs,
   type RunOptions,
+  startTimer,
 } from "@quorate/calls";
 import { messageOf } from "@quorate/kernel";
 
@@ -40,6 +41,16 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   readonly onSend?: () => void;
 }
 
+/** An attempt that has found no idle connection. */
+interface Waiter {
+  readonly endpoint: string;
+  readonly isUrgent: boolean;
+  /** While its own login is under way, it takes only a new connection. Otherwise quick queries would start logins faster than those end. */
+  isLoggingIn: boolean;
+  /** Ends the wait. Without a connection, the attempt fails. */
+  readonly end: (connection?: Connection) => void;
+}
+
 const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 /** How many queries run at once, besides an urgent one. */
 const CONNECTIONS = 3;
@@ -47,6 +58,8 @@ const CONNECTIONS = 3;
 const IDLE_MS = 10_000;
 /** The interval at which the listening connection is tested, because nothing else would reveal that it is half-open. */
 const HEARTBEAT_MS = 30_000;
+/** How long a login may take, for example while a database that has scaled to zero wakes up. */
+const LOGIN_MS = 30_000;
 const LISTEN_WAIT = { timeoutMs: 10_000, isBackground: true };
 /** The SQLSTATEs of a missing schema, table or function. */
 const MISSING = new Set(["3F000", "42P01", "42883"]);
@@ -63,12 +76,19 @@ export class Database {
   private readonly connections = new Set<Connection>();
   /** The unused connections, with the timers that close them. The last one is used first, so that the others can time out. */
   private readonly idle = new Map<Connection, NodeJS.Timeout>();
+  private readonly waiters = new Set<Waiter>();
+  /** The endpoints with a login under way that may outlast its attempt. There is one for each, so that hanging logins do not pile up. */
+  private readonly longLogins = new Set<string>();
+  /** How many connections are running a query. */
+  private busy = 0;
+  /** Whether a query has succeeded. Tables that are missing after that may be in the middle of a restore, which creating them would break. */
+  private hasSeenTables = false;
   private listener: Connection | undefined;
   /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
   private failure: string | undefined;
 
   /**
-   * @param tables - The tables to create if a query finds them missing.
+   * @param tables - The tables to create if they are missing at first use.
    * @param timeoutMs - The timeout of a query, including its retries.
    */
   constructor(servers: readonly Server[], tables: Tables, timeoutMs: number) {
@@ -95,11 +115,12 @@ export class Database {
       attempts++;
       let connection: Connection | undefined;
       try {
-        const taken = (connection = this.takeIdle(endpoint) ?? (await this.open(endpoint, waitOf(true))));
+        const taken = (connection = this.takeIdle(endpoint) ?? (await this.acquire(endpoint, waitOf(true), isUrgent)));
         const send = (): Promise<string | undefined> =>
           this.send(taken, statements, waitOf(effect !== "once"), options);
         const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
         this.failure = undefined;
+        this.hasSeenTables = true;
         return answer;
       } catch (error) {
         if (!(error instanceof NodeFailure)) throw error;
@@ -149,6 +170,7 @@ export class Database {
   /** Closes all connections, so that pending queries fail. */
   close(): void {
     this.failover.close();
+    for (const { end } of this.waiters) end();
     for (const connection of this.connections) connection.close();
   }
 
@@ -158,8 +180,60 @@ export class Database {
     return connection;
   }
 
-  private giveBack(connection: Connection): void {
-    if (!connection.isClosed) this.idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
+  /**
+   * Starts a login, and waits for a connection. A slow login cannot be told from one that hangs, so the attempt gives up at its
+   * timeout, but the login goes on and serves a later attempt.
+   */
+  private acquire(endpoint: string, wait: Wait, isUrgent: boolean): Promise<Connection> {
+    return new Promise((resolve, reject) => {
+      let failure: unknown = loginFailure(endpoint, `no login within ${Math.round(wait.timeoutMs)} ms`);
+      const end = (connection?: Connection): void => {
+        clearTimeout(timer);
+        this.waiters.delete(waiter);
+        if (connection === undefined) reject(failure);
+        else resolve(connection);
+      };
+      const timer = startTimer(wait.timeoutMs, end);
+      if (wait.isBackground) timer?.unref();
+      const waiter = { endpoint, isUrgent, isLoggingIn: true, end };
+      this.waiters.add(waiter);
+      this.logIn(endpoint, wait.timeoutMs).then(
+        (connection) => {
+          waiter.isLoggingIn = false;
+          this.giveBack(connection, true);
+        },
+        (error: unknown) => {
+          if (!this.waiters.has(waiter)) return;
+          waiter.isLoggingIn = false;
+          failure = error;
+          const isFull = error instanceof NodeFailure && error.stays;
+          const idle = isFull ? this.takeIdle(endpoint) : undefined;
+          // If the server is full, an urgent query waits for a busy connection, because a loop of other queries never leaves one idle.
+          if (idle !== undefined || !(isFull && isUrgent && this.busy > 0)) end(idle);
+        },
+      );
+    });
+  }
+
+  private async logIn(endpoint: string, timeoutMs: number): Promise<Connection> {
+    if (this.longLogins.has(endpoint)) return this.open(endpoint, { timeoutMs, isBackground: true });
+    this.longLogins.add(endpoint);
+    try {
+      return await this.open(endpoint, { timeoutMs: Math.max(timeoutMs, LOGIN_MS), isBackground: true });
+    } finally {
+      this.longLogins.delete(endpoint);
+    }
+  }
+
+  /** Passes a connection to the urgent waiter or else to the oldest, or keeps it for later. */
+  private giveBack(connection: Connection, isNew: boolean = false): void {
+    if (connection.isClosed) return;
+    const takers = [...this.waiters].filter(
+      ({ endpoint, isLoggingIn }) => endpoint === connection.server.endpoint && (isNew || !isLoggingIn),
+    );
+    const taker = takers.find(({ isUrgent }) => isUrgent) ?? takers[0];
+    if (taker === undefined) this.idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
+    else taker.end(connection);
   }
 
   private removeIdle(connection: Connection): void {
@@ -201,9 +275,10 @@ export class Database {
       onSend?.();
       return connection.query(`${BEGIN}; ${statements}`, wait);
     };
+    this.busy++;
     try {
       return await run().catch(async (error: unknown) => {
-        if (!MISSING.has(sqlStateOf(error))) throw error;
+        if (this.hasSeenTables || !MISSING.has(sqlStateOf(error))) throw error;
         await connection.query([BEGIN, ...tableStatements(this.tables)].join(";\n"), wait);
         return run();
       });
@@ -213,12 +288,21 @@ export class Database {
         const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
         throw new QuorateError("refused", `${advice} (${messageOf(error)})`);
       }
+      if (this.hasSeenTables && MISSING.has(sqlStateOf(error))) {
+        const remedy = `unless a restore is under way, restart this process or run quorate schema ${this.tables.part} URL --apply`;
+        throw new NodeFailure(
+          "rejected",
+          `PostgreSQL at ${endpoint}: Quorate's tables have disappeared: ${remedy} (${messageOf(error)})`,
+        );
+      }
       const failure = queryFailure(endpoint, error);
       if (failure instanceof NodeFailure && !failure.stays) {
         // After a failover, the other connections lead to the wrong server too.
         for (const each of [connection, this.listener, ...this.idle.keys()]) each?.close();
       }
       throw failure;
+    } finally {
+      this.busy--;
     }
   }
 

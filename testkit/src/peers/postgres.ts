@@ -131,6 +131,22 @@ export class PostgresServer {
     await until(async () => (await this.sql(`SHOW ${name}`)) === value);
   }
 
+  /** Makes the running server accept TLS, and demand it of the role `app`, together with a client certificate and the password. */
+  async requireTls({ ca, cert, key }: Readonly<Record<"ca" | "cert" | "key", string>>): Promise<void> {
+    const rules = "host all bank all scram-sha-256\nhostssl all app all scram-sha-256 clientcert=verify-full";
+    for (const [name, text] of Object.entries({
+      "ca.crt": ca,
+      "server.crt": cert,
+      "server.key": key,
+      "pg_hba.conf": rules,
+    })) {
+      // The server accepts only a key that belongs to its own user, and that nobody else can read.
+      this.process.run("sh", ["-c", `umask 077 && echo "$0" > data/${name}`, text]);
+    }
+    await this.configure("ssl_ca_file", "ca.crt");
+    await this.configure("ssl", "on");
+  }
+
   /** Runs one of PostgreSQL's programs, such as `pg_dump`, as the superuser in the server's directory. */
   run(program: string, ...args: readonly string[]): void {
     this.process.run(this.program(program), ["-h", this.host, "-U", "bank", ...args]);
