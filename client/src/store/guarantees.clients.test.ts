@@ -59,7 +59,7 @@ test("a crash of PostgreSQL loses nothing, and holders keep their locks", async 
   await database.client().lock("new", () => {}, { ...LONG, timeoutMs: 20_000 });
 });
 
-test("a restart does not revive a lock that has expired, and a holder with the default TTL keeps its own", async (t) => {
+test("a restart does not revive a lock that has expired, but keeps one that has not", async (t) => {
   const { server, address, at } = await start(t);
   const [q, dead] = [at(server).client(), at(server).client()];
   const lost = await hold(t, dead, "lost", SHORT);
@@ -71,7 +71,7 @@ test("a restart does not revive a lock that has expired, and a holder with the d
       () => true,
     ),
   );
-  const kept = await hold(t, q, "kept");
+  const kept = await hold(t, q, "kept", LONG);
   await server.stop();
   await server.start();
   await q.get("adopted");

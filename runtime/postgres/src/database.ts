@@ -200,7 +200,7 @@ export class Database {
       this.logIn(endpoint, wait.timeoutMs).then(
         (connection) => {
           waiter.isLoggingIn = false;
-          this.giveBack(connection, true);
+          return this.giveBack(connection, true);
         },
         (error: unknown) => {
           if (!this.waiters.has(waiter)) return;
