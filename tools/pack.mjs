@@ -15,7 +15,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { BUILD, builtFrom } from "./build.mjs";
+import { BUILD, builtFrom, isBuilt } from "./build.mjs";
 import { lmdbBinaries } from "./build/lmdb.mjs";
 import { dependencies, entries, manifest, peers } from "./build/manifest.mjs";
 import { writeBrowserCode } from "./pack/browser-code.mjs";
@@ -28,6 +28,7 @@ import { writeTypeFiles } from "./pack/type-files.mjs";
 const { values, positionals } = parseArgs({ options: { cached: { type: "boolean" } }, allowPositionals: true });
 const OUTPUT = path.resolve(positionals[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
+if (!isBuilt()) throw new Error("the build is older than its sources: use npm run pack, which builds first");
 
 const PEERS = Object.keys(peers);
 
