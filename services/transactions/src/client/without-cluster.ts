@@ -163,13 +163,8 @@ export class WithoutCluster implements Coordination {
     const { ledger, decider = "" } = parseTxId(tx)!;
     // Check that our participant of this name is the database that decided the transaction, and refuse only if it
     // definitely is not. If it does not answer yet, go on, because the code below keeps asking.
-    const found = this.participants.get(decider, ledger);
-    if (
-      await found.then(
-        (database) => database === undefined,
-        () => false,
-      )
-    ) {
+    const found = await this.participants.get(decider, ledger).catch(() => "no answer");
+    if (found === undefined) {
       throw new QuorateError(
         "refused",
         `none of these databases has decided ${tx}: use a client with the same participants or endpoints as its run`,

@@ -121,7 +121,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     return "committed";
   }
 
-  /** Any statement may write through a stored function, and the server has no cheap way to tell. It does tell if it could not. */
+  /** Any statement may have written through a stored function, unless the branch is read-only, which an empty `DELETE` shows. */
   protected async askVote(): Promise<Vote> {
     try {
       await this.working().send(`DELETE FROM ${this.options.schema}.branches WHERE branch IS NULL LIMIT 0`);

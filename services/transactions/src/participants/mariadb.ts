@@ -226,9 +226,9 @@ export class MariaDbParticipant implements Participant, Database {
     try {
       await this.query([[`${endOf(outcome)} ${xid(tx, this.name)}`]]);
     } catch (error) {
-      if (codeOf(error) === "ER_XAER_NOTA") return;
-      wasEmpty = outcome === "aborted" && codeOf(error) === "ER_XA_RBROLLBACK";
-      if (!wasEmpty) throw this.explain(error);
+      if (hasCause(error, "ER_XAER_NOTA")) return;
+      wasEmpty = outcome === "aborted" && hasCause(error, "ER_XA_RBROLLBACK");
+      if (!wasEmpty) throw error;
     }
     if (outcome === "aborted") await this.verifyRollback(tx, wasEmpty);
   }
@@ -257,11 +257,7 @@ export class MariaDbParticipant implements Participant, Database {
     // that the rollback was lost, unless we have already repeated it once.
     if (markers === undefined ? wasEmpty : markers.length === 0) return;
     const name = xid(tx, this.name);
-    try {
-      await this.query([[`XA START ${name}`], [`XA END ${name}`], [`XA PREPARE ${name}`]]);
-    } catch (error) {
-      throw this.explain(error);
-    }
+    await this.query([[`XA START ${name}`], [`XA END ${name}`], [`XA PREPARE ${name}`]]);
     if (markers === undefined) return;
     const reason = "the server answered OK and rolled back nothing; recovery repeats the rollback";
     throw new ParticipantError(this.name, reason);
@@ -296,11 +292,7 @@ export class MariaDbParticipant implements Participant, Database {
     const deletions = branches.map((branch): Statement => [text, [branch]]);
     // If the connection hangs, the server would keep the locks for hours, and later removals would wait for them.
     const limit: Statement = [`SET SESSION wait_timeout = ${seconds(this.queryMs)}`];
-    try {
-      await this.query([limit, ["BEGIN"], ...deletions, ["COMMIT"]]);
-    } catch (error) {
-      throw this.explain(error);
-    }
+    await this.query([limit, ["BEGIN"], ...deletions, ["COMMIT"]]);
   }
 
   async decide(tx: TxId): Promise<Outcome> {
@@ -443,31 +435,27 @@ export class MariaDbParticipant implements Participant, Database {
       return await this.query<PreparedRow>([["XA RECOVER"]], ANSWER_MS);
     } catch (error) {
       // If the user lacks the privilege for `XA RECOVER`, MySQL reports that with this misleading error code.
-      if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
+      if (!hasCause(error, "ER_XAER_RMERR")) throw error;
       const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}, which quorate schema transactions --grant includes`;
       throw new ParticipantError(this.name, reason, error);
     }
   }
 
   /** Runs a statement as a transaction of its own. */
-  async rows<Row extends RowDataPacket>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
-    try {
-      return await this.query<Row>([[text, values]]);
-    } catch (error) {
-      throw this.explain(error);
-    }
+  rows<Row extends RowDataPacket>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
+    return this.query<Row>([[text, values]]);
   }
 
   /**
    * Runs statements with autocommit, whatever the server's defaults are, and returns the rows of the last one.
    * @param limitMs - Time for each statement, after which the connection is destroyed.
-   * @throws the driver's error
+   * @throws ParticipantError, whose cause is the driver's error
    */
   private async query<Row extends RowDataPacket>(
     statements: readonly Statement[],
     limitMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
-    const connection = await this.connect();
+    const connection = await this.connect().catch((error: unknown) => Promise.reject(this.explain(error)));
     const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
@@ -487,7 +475,7 @@ export class MariaDbParticipant implements Participant, Database {
     } catch (error) {
       // Drop the connection, because the server may be a former primary and a new connection may reach its successor.
       connection.destroy();
-      throw error;
+      throw this.explain(error);
     } finally {
       clearTimeout(timer);
     }

@@ -77,7 +77,8 @@ export async function openParticipant(
     throw new ParticipantError(name, `only operators may read its address from the cluster: ${remedy}`);
   }
   const current = followSecret(name, secret);
-  checkDriver(name, type);
+  const fault = packageFault(DRIVERS[type]);
+  if (fault !== undefined) throw new ParticipantError(name, fault);
   try {
     return await LOAD[type]({
       name,
@@ -91,18 +92,9 @@ export async function openParticipant(
     });
   } catch (error) {
     if (!codeOf(error).endsWith("MODULE_NOT_FOUND")) throw error;
-    throw new ParticipantError(
-      name,
-      `its driver is missing: ${installCommand(DRIVERS[type])}, then restart this process`,
-      error,
-    );
+    const reason = `its driver is missing: ${installCommand(DRIVERS[type])}, then restart this process`;
+    throw new ParticipantError(name, reason, error);
   }
-}
-
-/** @throws ParticipantError if the driver for this type of participant is missing, or has a version that does not work */
-function checkDriver(name: string, type: ParticipantType): void {
-  const fault = packageFault(DRIVERS[type]);
-  if (fault !== undefined) throw new ParticipantError(name, fault);
 }
 
 /**

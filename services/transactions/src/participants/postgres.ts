@@ -201,7 +201,7 @@ export class PostgresParticipant implements Participant, Database {
     try {
       await this.query(endOf(outcome, branchId(tx, this.name)));
     } catch (error) {
-      if (codeOf(error) !== "42704") throw this.explain(error);
+      if (!hasCause(error, "42704")) throw error;
     }
   }
 
@@ -275,14 +275,8 @@ export class PostgresParticipant implements Participant, Database {
 
   branchOn(link: Link, tx: TxId, limits: BranchLimits): PostgresBranch {
     const explain = (error: unknown) => this.explain(error);
-    return new PostgresBranch({
-      link,
-      tx,
-      participant: this.name,
-      limits,
-      explain,
-      ...this.admitted.get(link.session)!,
-    });
+    const session = this.admitted.get(link.session)!;
+    return new PostgresBranch({ link, tx, participant: this.name, limits, explain, ...session });
   }
 
   /** Begins a branch on a connection of our own. @throws ParticipantError */
@@ -307,26 +301,25 @@ export class PostgresParticipant implements Participant, Database {
     );
   }
 
-  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
+  /**
+   * Takes a connection from the pool. On first use, verifies that it leads to the registered database.
+   * @throws the driver's error, or ParticipantError if the connection leads to another database
+   */
   private async connect(): Promise<pg.PoolClient> {
     const client = await this.pool.connect();
     if (this.identified.has(client)) return client;
-    await this.identify(client).catch((error: unknown) => (client.release(true), Promise.reject(error)));
-    return client;
-  }
-
-  /** Verifies that a new connection leads to the registered database. */
-  private async identify(client: pg.PoolClient): Promise<void> {
     const { name, identity } = this;
     try {
       const result =
         identity === undefined ? undefined : await resultWithin<{ identity: string }>(client, IDENTITY, CONNECT_MS);
       checkIdentity({ name, identity }, result?.rows[0]?.identity);
     } catch (error) {
+      client.release(true);
       if (codeOf(error) === "42P01") checkIdentity({ name, identity }, undefined);
       throw error;
     }
     this.identified.add(client);
+    return client;
   }
 
   private branchArray(txs: readonly TxId[]): string {
@@ -340,26 +333,22 @@ export class PostgresParticipant implements Participant, Database {
    *   destroyed the connection.
    */
   async rows<Row extends pg.QueryResultRow>(text: string, lockMs: number = this.queryMs): Promise<readonly Row[]> {
-    try {
-      return (await this.query<Row>(`SET LOCAL lock_timeout = ${lockMs}; ${text}`)).rows;
-    } catch (error) {
-      throw this.explain(error);
-    }
+    return (await this.query<Row>(`SET LOCAL lock_timeout = ${lockMs}; ${text}`)).rows;
   }
 
   /**
    * Runs SQL on a pooled connection, which is discarded after an error.
-   * @throws the driver's error
+   * @throws ParticipantError, whose cause is the driver's error
    */
   private async query<Row extends pg.QueryResultRow>(text: string): Promise<pg.QueryResult<Row>> {
-    const client = await this.connect();
+    const client = await this.connect().catch((error: unknown) => Promise.reject(this.explain(error)));
     try {
       const result = await resultWithin<Row>(client, text, this.queryMs);
       client.release();
       return result;
     } catch (error) {
       client.release(true);
-      throw error;
+      throw this.explain(error);
     }
   }
 
