@@ -169,7 +169,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
   }),
   KeyspaceWork: row({
     async open(transactions = kept(OPENERS["Transactions.constructor"]({}))) {
-      type Tx = NonNullable<Transactions["current"]>;
+      type Tx = Parameters<Parameters<Transactions["run"]>[0]>[0];
       return (await during<Tx>((hold) => transactions.run(hold, { timeoutMs: 60_000 }))).keyspace("keys");
     },
     calls: { get: (keys, options) => keys.get("a", options), list: (keys, options) => keys.list("a", options) },

@@ -1,4 +1,4 @@
-/** The two libraries that provide `@Transactional()`, set up by their lines in the guide. */
+/** The two libraries that provide `@Transactional()`, set up by their lines in the guide, and Sequelize's `useCLS`. */
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -8,10 +8,12 @@ import * as cls from "@nestjs-cls/transactional";
 import { TransactionalAdapterPrisma } from "@nestjs-cls/transactional-adapter-prisma";
 import { TransactionalAdapterTypeOrm } from "@nestjs-cls/transactional-adapter-typeorm";
 import { NestFactory } from "@nestjs/core";
+import { createNamespace } from "cls-hooked";
 import { ClsModule } from "nestjs-cls";
+import { Sequelize } from "sequelize";
 import hooked from "typeorm-transactional";
 
-import { assertItems, fail, FAILURE, NAMES, open, range } from "./databases.js";
+import { afterRun, assertItems, CONFLICT, fail, FAILURE, NAMES, open, range } from "./databases.js";
 import { runGuide } from "./guide.js";
 import { application } from "./orms.js";
 
@@ -35,6 +37,7 @@ async function withNestCls() {
       orders: app.orders.orm.openWith((work) => host("orders").withTransaction(() => work(host("orders").tx))),
       stock: (await runGuide("@nestjs-cls/transactional", { dataSource: app.stock.db, txHost: host("stock") })).orm,
     },
+    conflict: () => app.orders.raw(host("orders").tx, CONFLICT),
     insert: (name, id) => app[name].insert(host(name).tx, id),
     within: (name, propagation, work) => host(name).withTransaction(propagation, work),
   };
@@ -51,8 +54,10 @@ async function withTypeOrmTransactional() {
       orders: app.orders.orm.openWith((work) => within("orders", "REQUIRED", () => work(app.orders.db.manager))),
       stock: (await runGuide("typeorm-transactional", { dataSource: app.stock.db })).orm,
     },
+    conflict: () => repositories.orders.query(CONFLICT),
     insert: (name, id) => repositories[name].insert({ id }),
     within,
+    onRollback: hooked.runOnTransactionRollback,
     onCommit: hooked.runOnTransactionCommit,
   };
 }
@@ -62,7 +67,7 @@ const LIBRARIES = {
   "typeorm-transactional": await withTypeOrmTransactional(),
 };
 
-for (const [title, { orms, insert, within, onCommit }] of Object.entries(LIBRARIES)) {
+for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of Object.entries(LIBRARIES)) {
   const run = (work, options, transactions = open(orms)) => transactions.run(work, { timeoutMs: 50_000, ...options });
   const both = (id) => Promise.all(NAMES.map((name) => within(name, "REQUIRED", () => insert(name, id))));
 
@@ -103,7 +108,44 @@ for (const [title, { orms, insert, within, onCommit }] of Object.entries(LIBRARI
       await assertItems([]);
     });
 
+    test("what `outside` writes stays when the run aborts, even with `strict`", async () => {
+      const strict = open(orms, { strict: true });
+      const work = async () => {
+        await Promise.all(NAMES.map((name) => strict.outside(() => insert(name, 1))));
+        for (const name of NAMES) await strict.outside(() => within(name, "REQUIRES_NEW", () => insert(name, 2)));
+        await strict.outside(() => strict.run(() => both(3)));
+        await both(4).then(fail);
+      };
+      await assert.rejects(run(work, {}, strict), FAILURE);
+      await assertItems([1, 2, 3]);
+    });
+
+    test("a task of a failed attempt cannot write during the retry, but can once the run has ended", async () => {
+      const retried = Promise.withResolvers();
+      let late;
+      await run(() => {
+        if (late !== undefined) return (retried.resolve(), assert.rejects(late, /has ended/));
+        late = retried.promise.then(() => insert("stock", 1));
+        return conflict();
+      });
+      await afterRun(open(orms), fail, async () => {
+        for (const name of NAMES) await within(name, "REQUIRES_NEW", () => insert(name, 2));
+      });
+      await assertItems([2]);
+    });
+
     if (onCommit === undefined) return;
+    test("runOnTransactionRollback can start a run", async () => {
+      const [transactions, hook] = [open(orms), Promise.withResolvers()];
+      const record = () => hook.resolve(transactions.outside(() => transactions.run(() => both(1))));
+      await assert.rejects(
+        transactions.run(() => (onRollback(record), fail())),
+        FAILURE,
+      );
+      await hook.promise;
+      await assertItems([1]);
+    });
+
     test("runOnTransactionCommit sends no mail for an order that is rolled back", async () => {
       const mails = [];
       const place = (id) =>
@@ -118,3 +160,26 @@ for (const [title, { orms, insert, within, onCommit }] of Object.entries(LIBRARI
     });
   });
 }
+
+test("with Sequelize's CLS, queries join the run, leave it in `outside`, and are refused after a cancellation", async (t) => {
+  // The package cls-hooked is installed with typeorm-transactional.
+  Sequelize.useCLS(createNamespace("sequelize"));
+  const { run, stock, transactions, close } = await application("Sequelize");
+  t.after(close);
+  const abort = new AbortController();
+  let late;
+  const work = async () => {
+    await stock.insert(undefined, 1);
+    await transactions.outside(() => stock.insert(undefined, 2));
+    abort.abort();
+    await rejected;
+    await stock.insert(undefined, 3);
+  };
+  const rejected = assert.rejects(
+    run(() => (late = work()), { signal: abort.signal }),
+    { code: "cancelled" },
+  );
+  await rejected;
+  await assert.rejects(late, /has ended/);
+  await assertItems([], [2]);
+});

@@ -13,6 +13,8 @@ export const NAMES = ["orders", "stock"];
 export const FAILURE = new Error("the application has failed");
 /** A statement that outlasts the test's deadline unless it is cancelled. */
 export const SLEEP = { orders: "SELECT pg_sleep(1000)", stock: "SELECT sleep(1000)" };
+/** A statement for PostgreSQL that causes a retry. */
+export const CONFLICT = "DO $$ BEGIN RAISE SQLSTATE '40001'; END $$";
 export const fail = () => Promise.reject(FAILURE);
 export const range = (length) => Array.from({ length }, (_, index) => index);
 const admins = { orders: new pg.Pool({ connectionString: ORDERS_URL }), stock: mysql.createPool(STOCK_ADMIN_URL) };
@@ -33,6 +35,17 @@ export function open(orms, options = {}, { orders = ORDERS_URL, stock = STOCK_UR
   const participants = { orders: { url: orders, orm: orms.orders }, stock: { url: stock, orm: orms.stock } };
   clients.push(new Transactions({ participants, ...options }));
   return clients.at(-1);
+}
+
+/** Makes a run whose function calls `end`. When that run has ended, calls `task` in the async context of its function. */
+export async function afterRun(transactions, end, task) {
+  const ended = Promise.withResolvers();
+  let late;
+  await transactions
+    .run(() => ((late = ended.promise.then(task)), end()))
+    .catch((error) => assert.equal(error, FAILURE));
+  ended.resolve();
+  await late;
 }
 
 /** Runs a statement on a connection that is none of ours. */

@@ -306,6 +306,13 @@ const WITH_SUBSCRIBERS = {
     await assertItems([1], [1, 9]);
     assert.equal(mails, 1);
   },
+  async "a hook after the rollback can start a run"({ run, orders, stock }) {
+    const hook = Promise.withResolvers();
+    const record = () => run((tx) => stock.insert(tx.stock, 1), { using: ["stock"] });
+    orders.subscribe("afterTransactionRollback", () => hook.resolve(record()));
+    await Promise.all([assert.rejects(run(fail), FAILURE), hook.promise]);
+    await assertItems([], [1]);
+  },
   async "a hook that fails after the BEGIN leaks no connection"({ run, orders }) {
     orders.subscribe("afterTransactionStart", fail);
     for (const _ of range(12)) await assert.rejects(run(assert.fail), FAILURE);

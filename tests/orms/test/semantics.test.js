@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
-import { assertItems, fail, FAILURE, ids, NAMES, open, rows, SLEEP, untilRunning } from "./databases.js";
+import { afterRun, assertItems, fail, FAILURE, ids, NAMES, open, rows, SLEEP, untilRunning } from "./databases.js";
 import { application, DRIVERS } from "./orms.js";
 
 const app = await application(DRIVERS);
@@ -111,6 +111,27 @@ describe("a nested run", () => {
   });
 });
 
+describe("a task that outlives its run", () => {
+  test("can use the pools and start a run, even with `strict`", async () => {
+    const strict = open({ orders: app.orders.orm, stock: app.stock.orm }, { strict: true });
+    for (const [id, end] of [async () => {}, fail].entries()) {
+      await afterRun(strict, end, async () => {
+        await app.orders.pool.query(insert(id));
+        await strict.run(({ stock }) => stock.query(insert(id)));
+      });
+    }
+    await assertItems([0, 1]);
+  });
+
+  test("gets its afterCommit hook called only if the run has committed", async () => {
+    let calls = 0;
+    const announce = () => transactions.afterCommit(() => calls++);
+    await afterRun(transactions, async () => {}, announce);
+    await assert.rejects(afterRun(transactions, fail, announce), /has ended/);
+    assert.equal(calls, 1);
+  });
+});
+
 for (const name of NAMES) {
   describe(name, () => {
     cancellation(name);
@@ -153,22 +174,15 @@ function cancellation(name) {
 }
 
 function savepointsAndLocks(name, { nested, transaction, raw, root, all }) {
-  test("a hook is dropped with its savepoint, and never in silence if it may belong to other work", async () => {
-    const seen = [];
-    const work = async (tx, during) => {
-      tx.afterCommit(() => seen.push("before"));
-      await nested(tx[name], async () => tx.afterCommit(() => seen.push("kept")));
-      await assert.rejects(
-        nested(tx[name], () => (tx.afterCommit(() => seen.push("dropped")), during().then(fail))),
+  test("a hook belongs to the run, even if it is registered while a savepoint is open that is rolled back", async () => {
+    let calls = 0;
+    await run((tx) =>
+      assert.rejects(
+        nested(tx[name], () => (tx.afterCommit(() => calls++), fail())),
         FAILURE,
-      );
-    };
-    await run((tx) => work(tx, () => tx[name].query(insert(1))));
-    await assert.rejects(
-      run((tx) => work(tx, () => app.both(tx, 1))),
-      /within a savepoint that was rolled back/,
+      ),
     );
-    assert.deepEqual(seen, ["before", "kept"]);
+    assert.equal(calls, 1);
   });
 
   test("a plain read passes a held row, NOWAIT fails at once, and our own lock timeout causes a retry", async () => {

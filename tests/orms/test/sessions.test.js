@@ -219,6 +219,56 @@ test("a statement on which the driver has given up is cancelled with the run", a
   await run((tx) => both(tx, 1));
 });
 
+test("a run takes its connections in the order of `participants`, whatever their names and `using`", async (t) => {
+  const [pools, taken] = [single(t), []];
+  for (const name of NAMES) pools[name].on("acquire", () => taken.push(name));
+  const participants = {
+    stock: { url: STOCK_URL, orm: fromMysql2(pools.stock) },
+    orders: { url: ORDERS_URL, orm: fromPg(pools.orders) },
+  };
+  await open({}, { participants }).run(async () => {}, { using: NAMES });
+  assert.deepEqual(taken, ["stock", "orders"]);
+});
+
+test("a COMMIT with a tracer's comment is a vote too", async (t) => {
+  const { orders, stock } = single(t);
+  const traced = (take) => async (work) => {
+    const connection = await take();
+    await connection.query("BEGIN /*traceparent='00-1'*/");
+    await work(connection);
+    await connection.query("COMMIT /*traceparent='00-1'*/;");
+  };
+  await open({
+    orders: fromPg(orders).openWith(traced(() => orders.connect())),
+    stock: fromMysql2(stock).openWith(traced(() => stock.getConnection())),
+  }).run((tx) => both(tx, 1));
+  await assertItems([1]);
+});
+
+test("a socket that a run has opened does not put the callbacks of its later users into that run", async (t) => {
+  const { orders, run, transactions } = single(t, { orders: { max: 2 } });
+  const opened = Promise.withResolvers();
+  const other = opened.promise.then(
+    () =>
+      new Promise((resolve) =>
+        orders.query("SELECT 1", () =>
+          resolve(transactions.run((tx) => tx.orders.query(insert(1)), { using: ["orders"] })),
+        ),
+      ),
+  );
+  await assert.rejects(
+    run(() =>
+      orders
+        .query("SELECT 1")
+        .then(opened.resolve)
+        .then(() => other)
+        .then(fail),
+    ),
+    FAILURE,
+  );
+  await assertItems([1], []);
+});
+
 test("a run's inserts have one transaction id", async (t) => {
   await single(t).run((tx) => both(tx, 1).then(() => both(tx, 2)));
   assert.equal((await rows("orders", "SELECT DISTINCT xmin::text FROM items")).length, 1);

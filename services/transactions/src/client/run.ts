@@ -126,8 +126,6 @@ export class Run<T> {
   private obstacle: unknown;
   /** The `afterCommit` hooks of the attempt that has committed. */
   private hooks: readonly (() => unknown)[] = [];
-  /** The OpenTelemetry span of all attempts together, if the application traces. */
-  private span: Span | undefined;
   private attempts = 0;
   private refusals = 0;
 
@@ -153,19 +151,18 @@ export class Run<T> {
    * @throws the last attempt's error, or OutcomeUnknown
    */
   result(): Promise<Committed<T>> {
-    return traced("quorate.transaction", {}, (span) => {
-      this.span = span;
-      return this.resultAfterHooks();
-    });
+    return traced("quorate.transaction", {}, (span) => this.resultAfterHooks(span));
   }
 
-  private async resultAfterHooks(): Promise<Committed<T>> {
+  /** @param span - The OpenTelemetry span of all attempts together, if the application traces. */
+  private async resultAfterHooks(span: Span | undefined): Promise<Committed<T>> {
     let result: Committed<T> | OutcomeUnknown | undefined;
     try {
       result = await this.retry();
       if (result instanceof OutcomeUnknown) throw result;
     } finally {
-      this.count(result);
+      this.job.hasEnded = true;
+      this.count(result, span);
     }
     const { tx, pending } = result;
     if (pending.length > 0) {
@@ -188,9 +185,9 @@ export class Run<T> {
   }
 
   /** @param result - Undefined if the run has aborted. */
-  private count(result: Committed<T> | OutcomeUnknown | undefined): void {
+  private count(result: Committed<T> | OutcomeUnknown | undefined, span: Span | undefined): void {
     const outcome = result === undefined ? "aborted" : result instanceof OutcomeUnknown ? "unknown" : "committed";
-    this.span?.setAttributes({
+    span?.setAttributes({
       ...(result && { "quorate.transaction.id": result.tx }),
       "quorate.transaction.outcome": outcome,
       "quorate.transaction.attempts": this.attempts,
@@ -251,17 +248,11 @@ export class Run<T> {
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     const limits: BranchLimits = { lockMs: Math.ceil(idleMs / 2), idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
-    // V8 would put a function that is assigned straight to a property into its old generation, and the attempt with it.
+    // The constant saves garbage collection: V8 allocates a function as long-lived if it is assigned straight to a property.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
-    const tx = (progress.tx = new Transaction(this.job, {
-      name,
-      readKeys,
-      participants,
-      limits,
-      contender,
-      interrupt,
-    }));
+    const options = { name, readKeys, participants, limits, contender, interrupt };
+    const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
     try {
@@ -288,7 +279,7 @@ export class Run<T> {
     try {
       const deciding = progress.commit.decide();
       ending = await inPhase("commit", tx, () => perform(deciding));
-      if (ending.type === "committed") this.hooks = tx.hooks.calls;
+      if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
       await this.finish(tx, progress, ending?.type === "committed");

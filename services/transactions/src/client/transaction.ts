@@ -8,7 +8,7 @@ import { nameAt, txIdOf } from "@quorate/commit/ledger";
 
 import { Enlistment } from "../enlist/enlistment.ts";
 import type { Adapter, HandleOf, OrmName } from "../enlist/orm.ts";
-import { type Scope, scopes } from "../enlist/pools.ts";
+import { type captureContext, scopes } from "../enlist/pools.ts";
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
 import type { Link } from "../participants/link.ts";
@@ -17,7 +17,6 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { ended } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
-import { Hooks } from "./hooks.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
 import { Waits } from "./waits.ts";
@@ -58,7 +57,7 @@ interface TransactionCalls {
   /**
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
-   * error does not make `run` reject; it goes to the `logger`. A rollback to an earlier savepoint drops the hook.
+   * error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook.
    * @throws QuorateError `refused` if the transaction's work has ended
    * @example
    * tx.afterCommit(() => cache.delete("orders"));
@@ -88,15 +87,19 @@ export interface Job<T> {
   /** The `Transactions` object. Only its own nested runs join this one. */
   readonly owner: object;
   /** The run of another `Transactions` object within which this one was started. */
-  readonly outer: Scope | undefined;
+  readonly outer: Transaction | undefined;
+  /** Makes a call in the async context in which the outermost run was entered. */
+  readonly outside: ReturnType<typeof captureContext>;
   readonly work: (tx: DistributedTransaction) => PromiseLike<T>;
-  /** The ORMs to enlist, sorted by name. Runs that took their connections in different orders could deadlock. */
+  /** The ORMs to enlist, in the order of `participants`. Runs that took connections in different orders could deadlock. */
   readonly orms: readonly {
     readonly name: string;
     readonly adapter: Adapter<unknown, unknown>;
     readonly options: unknown;
   }[];
   readonly isStrict: boolean;
+  /** Is set when the last attempt has ended. */
+  hasEnded?: boolean;
 }
 
 /** @internal */
@@ -116,13 +119,14 @@ export interface AttemptOptions {
  * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation costs two new connections.
  */
 const YIELD_MS = 1000;
+const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 
 /** @internal */
 export class Transaction<T = unknown> {
   readonly job: Job<T>;
   readonly limits: BranchLimits;
   readonly waits: Waits;
-  readonly hooks: Hooks = new Hooks();
+  readonly hooks: (() => unknown)[] = [];
   readonly interrupt: AttemptOptions["interrupt"];
   readonly enlistments: Enlistment[] = [];
   /** The transaction's branches by participant name. */
@@ -156,6 +160,7 @@ export class Transaction<T = unknown> {
   /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
   private readonly spaces = new Map<string, KeyspaceWork>();
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
+  private hasThrown = false;
   private onAllVotes: (() => void) | undefined;
 
   constructor(job: Job<T>, options: AttemptOptions) {
@@ -173,6 +178,11 @@ export class Transaction<T = unknown> {
   /** The database that stores the commit decision if there are several participants, or undefined if the cluster does. */
   get decider(): string | undefined {
     return this.named.decider;
+  }
+
+  /** Whether the run and this attempt's function have ended. Timers that inherit its async context are then outside it. */
+  get isOver(): boolean {
+    return this.hasCommitted || (this.job.hasEnded === true && (this.hasReturned || this.hasThrown));
   }
 
   /** Names of the participants in which this transaction has a branch. */
@@ -235,7 +245,6 @@ export class Transaction<T = unknown> {
       afterCommit: (hook) => this.afterCommit(hook),
     });
     const value = await new Promise<T>((resolve) => this.open(0, handles, resolve));
-    this.hooks.check();
     this.checkJoinedRuns();
     return value;
   }
@@ -243,7 +252,7 @@ export class Transaction<T = unknown> {
   afterCommit(hook: () => unknown): void {
     if (typeof hook !== "function") throw new TypeError("afterCommit needs a function");
     if (this.isClosed) throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
-    this.hooks.calls.push(hook);
+    this.hooks.push(hook);
   }
 
   /** Adds the branch that an ORM is about to begin on its connection. */
@@ -260,7 +269,7 @@ export class Transaction<T = unknown> {
   /** Takes an error of the application's function, or of an ORM's transaction function. */
   onThrown(thrown: unknown): void {
     // After the commit, the error comes from one of the ORM's hooks, and is logged like that of our own.
-    if (this.hasCommitted) this.hooks.calls.push(() => Promise.reject(thrown));
+    if (this.hasCommitted) this.hooks.push(() => Promise.reject(thrown));
     if (this.isClosed) return;
     this.thrown ??= thrown;
     this.interrupt(thrown);
@@ -309,10 +318,7 @@ export class Transaction<T = unknown> {
     this.hasCommitted = hasCommitted;
     this.hasAborted = !hasCommitted;
     if (hasCommitted) this.decided.resolve();
-    else
-      this.decided.reject(
-        new QuorateError("aborted", "the commit has not succeeded: see the result of run()", "unknown"),
-      );
+    else this.decided.reject(new QuorateError("aborted", NOT_COMMITTED, "unknown"));
     return Promise.all(this.enlistments.map(({ branch, ended }) => Promise.resolve(branch && ended)));
   }
 
@@ -359,6 +365,7 @@ export class Transaction<T = unknown> {
       // A run without databases has no votes to wait for.
       this.onVote();
     } catch (error) {
+      this.hasThrown = true;
       this.onThrown(error);
     }
   }

@@ -22,7 +22,7 @@ import { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import type { Adapter, OrmName } from "../enlist/orm.ts";
-import { scopes } from "../enlist/pools.ts";
+import { captureContext, scopes } from "../enlist/pools.ts";
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import { Roster } from "../roster.ts";
 import { ExpiringTimers } from "../tasks.ts";
@@ -52,8 +52,8 @@ type Work<Participants, Names extends keyof Participants, T> = (
 
 export interface TransactionsOptions<Participants extends Addresses = Addresses> {
   /**
-   * The databases and services by name. A database is `{ url, orm }`, and a service is a URL. With a cluster, operators may
-   * leave out the services that are registered there.
+   * The databases and services by name. A database is `{ url, orm }`, and a service is a URL. A run takes its connections
+   * in this order. With a cluster, operators may leave out the services that are registered there.
    */
   readonly participants?: Participants;
   /**
@@ -131,25 +131,28 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Calls `work` as if there were no run around it. A `run` in it is a separate transaction, and `strict` allows its queries.
+   * Calls `work` in the async context in which the surrounding run was entered, and so outside its ambient transactions
+   * too. A `run` in it is a separate transaction, and `strict` allows its queries.
    * @throws the error of `work`. Its queries that have succeeded stay committed.
    * @example
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
    */
-  outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
-    return scopes.run(undefined, async () => work());
+  async outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    const tx = scopes.getStore()?.tx;
+    return tx instanceof Transaction ? tx.job.outside(async () => work()) : work();
   }
 
   /**
    * Calls `hook` after the surrounding run has committed, as `tx.afterCommit` does. Outside {@link run} there
    * is no commit to wait for, so it calls `hook` at once and awaits it.
-   * @throws QuorateError `refused` if the current transaction has ended, or outside `run` the error of `hook`
+   * @throws QuorateError `refused` if the surrounding run has failed or is committing, or outside `run` the error of `hook`
    * @example
    * await transactions.afterCommit(() => mailer.send(confirmation));
    */
   async afterCommit(hook: () => unknown): Promise<void> {
-    const tx = this.current;
-    if (tx === undefined) await hook();
+    // A failed run counts even if it is over, because one of its tasks may be about to announce work that was rolled back.
+    const tx = this.ownAttempt(scopes.getStore()?.tx);
+    if (tx === undefined || tx.hasCommitted) await hook();
     else tx.afterCommit(hook);
   }
 
@@ -186,9 +189,10 @@ export class Transactions<Participants extends Addresses = Addresses> {
     options?: TransactionRunOptions & OrmOptions<Participants, Names>,
   ): Promise<T | undefined>;
   async run<T>(work: (tx: never) => PromiseLike<T>, options: object = {}): Promise<T | undefined> {
-    const [job, outer] = [this.jobOf(work, options), this.current];
+    const job = this.jobOf(work, options);
+    const outer = this.ownAttempt(job.outer);
     // A nested call is accepted even during `close`, which waits for the outer run.
-    return outer === undefined ? (await this.start(job, options)).value : joinRun(outer, job, options);
+    return !outer || outer.isOver ? (await this.start(job, options)).value : joinRun(outer, job, options);
   }
 
   /**
@@ -295,12 +299,10 @@ export class Transactions<Participants extends Addresses = Addresses> {
     return this.close();
   }
 
-  /** The attempt on whose behalf the calling code runs, even if it has ended. An ORM's after-commit hooks have none. */
-  private get current(): Transaction | undefined {
-    for (let scope = scopes.getStore(); scope?.tx instanceof Transaction; scope = scope.tx.job.outer) {
-      if (scope.tx.job.owner === this) return scope.enlistment && scope.tx.hasCommitted ? undefined : scope.tx;
-    }
-    return undefined;
+  /** Returns `tx` or the attempt around it that belongs to this object, even if it has ended. */
+  private ownAttempt(tx: unknown): Transaction | undefined {
+    if (!(tx instanceof Transaction)) return undefined;
+    return tx.job.owner === this ? tx : this.ownAttempt(tx.job.outer);
   }
 
   /** @throws TypeError or RangeError for an invalid argument of `run`, or QuorateError `cancelled` */
@@ -310,19 +312,25 @@ export class Transactions<Participants extends Addresses = Addresses> {
     if (!Array.isArray(using)) throw new TypeError("using must be a list of the names of databases");
     if (typeof given !== "object") throw new TypeError("with must be an object that has options for each database");
     const own = new Map(Object.entries(given));
-    const orms = [...new Set<string>(using)].toSorted().map((name) => {
-      const adapter = this.adapters.get(name);
-      if (adapter === undefined) throw new TypeError(`using names ${name}, which is no participant with an orm`);
-      return { name, adapter, options: own.get(name) };
-    });
+    const [unknown] = using.filter((name) => !this.adapters.has(name)).map(String);
+    if (unknown !== undefined) throw new TypeError(`using names ${unknown}, which is no participant with an orm`);
+    const used = [...this.adapters].filter(([name]) => using.includes(name));
+    const orms = used.map(([name, adapter]) => ({ name, adapter, options: own.get(name) }));
     const unused = [...own.keys()].find((name) => !using.includes(name));
     if (unused !== undefined) throw new TypeError(`with names ${unused}, which is no database that this run uses`);
+    // The hooks that an ORM calls after its commit or rollback are outside their run.
+    const { tx, enlistment } = scopes.getStore() ?? {};
+    const outer = tx instanceof Transaction ? (tx.isOver || enlistment?.isAnswered ? tx.job.outer : tx) : undefined;
+    const outside = outer?.job.outside ?? captureContext();
     // The cast is safe because the function gets a handle for each of these ORMs.
-    return { owner: this, outer: scopes.getStore(), work: work as Job<T>["work"], orms, isStrict: this.isStrict };
+    return { owner: this, outer, outside, work: work as Job<T>["work"], orms, isStrict: this.isStrict };
   }
 
   private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {
-    const coordination = this.coordinationFor(options);
+    if (this.withCluster !== undefined && options.decidedBy !== undefined && options.key !== undefined) {
+      throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
+    }
+    const coordination = this.withCluster ?? this.withoutCluster;
     return this.whileOpen(options.signal, (stop) => new Run(job, options, stop, coordination, this.context).result());
   }
 
@@ -375,13 +383,6 @@ export class Transactions<Participants extends Addresses = Addresses> {
       throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
     }
     return (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
-  }
-
-  private coordinationFor({ key = "", decidedBy }: TransactionRunOptions): Coordination {
-    if (this.withCluster !== undefined && decidedBy !== undefined && key !== "") {
-      throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
-    }
-    return this.withCluster ?? this.withoutCluster;
   }
 }
 

@@ -6,11 +6,10 @@
 import { MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 import { checkOptionNames } from "@quorate/kernel";
 
-import { Orm } from "./orm.ts";
+import { type EntityManager, onSequelizeSave, watchEntities } from "./entities.ts";
+import { type Open, Orm, type Work } from "./orm.ts";
 import { driverLender, ormLender } from "./pools.ts";
 
-type Work<Handle> = (handle: Handle) => Promise<void>;
-type Transact<Handle, Options> = (work: Work<Handle>, options?: Options) => PromiseLike<unknown>;
 type DriverPool = { readonly connect: unknown; readonly totalCount: number } | { readonly getConnection: unknown };
 
 const LEVELS = ["read uncommitted", "read committed", "repeatable read", "serializable"] as const;
@@ -44,6 +43,7 @@ interface TypeOrmSource<Handle, Level> {
 
 interface SequelizeInstance<Handle, Options> {
   readonly connectionManager: object;
+  addHook(type: "beforeSave", hook: (instance: object) => void): unknown;
   transaction(options: object, work: Work<NoInfer<Handle>>): Promise<unknown>;
   transaction(options?: Options): Promise<Handle>;
 }
@@ -55,7 +55,7 @@ interface KyselyBuilder<Handle> {
 }
 
 interface MikroManager {
-  fork(options: { keepTransactionContext: boolean }): MikroManager;
+  getContext(validate: false): unknown;
   transactional(work: never, options?: object): Promise<unknown>;
   getConnection(type: "write"): { getNativeClient(): Promise<unknown> };
 }
@@ -93,7 +93,7 @@ export function fromMysql2<Connection extends PooledConnection>(
  * @example
  * const orders = { url, orm: fromDrizzle(db) };
  */
-export function fromDrizzle<Handle, Options>(db: { transaction: Transact<Handle, Options> }): Orm<Handle, Options> {
+export function fromDrizzle<Handle, Options>(db: { transaction: Open<Handle, Options> }): Orm<Handle, Options> {
   const pool = member(member(db, "$primary") ?? db, "$client");
   return onPool("fromDrizzle", pool, (work, options) => db.transaction(work, options));
 }
@@ -125,7 +125,7 @@ export function fromKysely<Handle>(
  * const orders = { url, orm: fromPrisma(prisma, pool) };
  */
 export function fromPrisma<Handle, Options>(
-  db: { $transaction: Transact<Handle, Options> } | { transaction: Transact<Handle, Options> },
+  db: { $transaction: Open<Handle, Options> } | { transaction: Open<Handle, Options> },
   pool: DriverPool,
 ): Orm<Handle, Options> {
   const lender = driverLender("fromPrisma", pool);
@@ -161,7 +161,7 @@ export function fromTypeOrm<Handle, Level>(dataSource: TypeOrmSource<Handle, Lev
  */
 export function fromKnex<Handle, Options>(knex: {
   readonly client: unknown;
-  transaction: Transact<Handle, Options>;
+  transaction: Open<Handle, Options>;
 }): Orm<Handle, Options> {
   if (member(knex, "isTransaction")) throw new TypeError("fromKnex needs Knex itself, and not one of its transactions");
   const lender = ormLender("fromKnex", knex.client, "acquireConnection", "releaseConnection");
@@ -179,6 +179,7 @@ export function fromKnex<Handle, Options>(knex: {
 export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Handle, Options>): Orm<Handle, Options> {
   const { connectionManager: manager } = sequelize;
   const lender = ormLender("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
+  sequelize.addHook("beforeSave", onSequelizeSave);
   return new Orm({
     lender: () => lender,
     open: (work, options) => sequelize.transaction({ ...options }, work),
@@ -188,8 +189,7 @@ export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Hand
 }
 
 /**
- * Enlists MikroORM. The handle is a new fork of its `EntityManager`, which is flushed before the commit. The options are
- * those of `em.transactional`.
+ * Enlists MikroORM. The handle and the options are those of `em.transactional`.
  * @param pool - Needed only if you gave MikroORM a dialect with a pool of your own.
  * @example
  * const orders = { url, orm: fromMikroOrm(orm) };
@@ -200,13 +200,16 @@ export function fromMikroOrm<Manager extends MikroManager>(
 ): Orm<Manager, Parameters<Manager["transactional"]>[1]> {
   return new Orm({
     lender: async () => driverLender("fromMikroOrm", pool ?? (await orm.em.getConnection("write").getNativeClient())),
-    // A fork keeps the entities of an aborted attempt from the next one. It stays in an enclosing transaction, so that we
-    // notice one. The cast is safe because a fork has its parent's type.
-    open: (work, options) => orm.em.fork({ keepTransactionContext: true }).transactional(work as never, { ...options }),
+    open(work, options) {
+      const request: EntityManager = Object(orm.em.getContext(false));
+      const watched = (fork: Manager & EntityManager) => (watchEntities(fork, request), work(fork));
+      // The cast is safe because a fork has its parent's type.
+      return orm.em.transactional(watched as never, { ...options });
+    },
   });
 }
 
-function onPool<Handle, Options>(caller: string, pool: unknown, open: Transact<Handle, Options>): Orm<Handle, Options> {
+function onPool<Handle, Options>(caller: string, pool: unknown, open: Open<Handle, Options>): Orm<Handle, Options> {
   const lender = driverLender(caller, pool);
   return new Orm({ lender: () => lender, open });
 }

@@ -10,7 +10,6 @@ import { QuorateError } from "@quorate/calls";
 import { messageOf } from "@quorate/kernel";
 
 import { ended } from "../client/aborted.ts";
-import type { Hooks } from "../client/hooks.ts";
 import type { Waits } from "../client/waits.ts";
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { type Callback, Link } from "../participants/link.ts";
@@ -29,12 +28,11 @@ const ENDED_EARLY =
   "the application has ended the transaction: return from the function to commit, or throw to roll back";
 
 /** What an enlistment uses of the class `Transaction`, which describes these members. */
-interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAborted" | "hasCommitted", boolean>> {
+interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAborted" | "isOver", boolean>> {
   readonly job: { readonly isStrict: boolean };
   readonly enlistments: readonly Enlistment[];
   readonly limits: BranchLimits;
   readonly waits: Waits;
-  readonly hooks: Hooks;
   readonly worked: { readonly promise: Promise<void> };
   readonly decided: { readonly promise: Promise<void> };
   addBranch(database: Database, link: Link): DatabaseBranch;
@@ -52,6 +50,8 @@ export class Enlistment implements LeaseHolder {
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
+  /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
+  isAnswered = false;
   private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
@@ -59,8 +59,6 @@ export class Enlistment implements LeaseHolder {
   private leased: Lease | undefined;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
-  /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
-  private isAnswered = false;
 
   constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
     this.name = database.name;
@@ -106,14 +104,14 @@ export class Enlistment implements LeaseHolder {
       return isStream ? PLAIN : { type: "watched", label: "", onEnd: (error) => error && this.onError(error) };
     }
     // The ORM's hooks may use the connection after the transaction. What is left of the application's function may not.
-    const isOrms = scopes.getStore()?.enlistment === this;
-    if (this.isAnswered && isOrms && !lease.isReleased && branch.isReusable) return PLAIN;
+    const isFromOrm = scopes.getStore()?.enlistment === this;
+    if (this.isAnswered && isFromOrm && !lease.isReleased && branch.isReusable) return PLAIN;
     const end = END.exec(sql);
-    if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isOrms) };
+    if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isFromOrm) };
     if (this.state !== "active" || tx.isClosed || lease.isReleased) return { type: "refused", error: ended() };
     const error = branch.objectionTo(sql);
     if (error !== undefined) return { type: "refused", error };
-    return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, sql, isStream) };
+    return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream) };
   }
 
   onError(error: unknown): void {
@@ -128,8 +126,8 @@ export class Enlistment implements LeaseHolder {
   onBypass(): Error | undefined {
     const { tx } = this;
     // The function goes on after a timeout, when its library has forgotten the transaction. Its writes would commit alone.
-    if (tx.hasAborted && this.adapter.isAmbient) return ended();
-    if (!tx.job.isStrict || tx.hasCommitted) return undefined;
+    if (tx.hasAborted && !tx.isOver && this.adapter.isAmbient) return ended();
+    if (!tx.job.isStrict || tx.isOver) return undefined;
     const reason = `a query has bypassed the handle of ${this.name}, and would commit alone: use the handle, or wrap the query in transactions.outside()`;
     return this.failWith(new QuorateError("refused", reason));
   }
@@ -165,14 +163,14 @@ export class Enlistment implements LeaseHolder {
   }
 
   /** Answers a `COMMIT` or a `ROLLBACK`. The latter never fails, because its error would hide the one that has caused it. */
-  private async end(branch: DatabaseBranch, isCommit: boolean, isOrms: boolean): Promise<void> {
+  private async end(branch: DatabaseBranch, isCommit: boolean, isFromOrm: boolean): Promise<void> {
     if (isCommit) await this.vote();
     else if (this.state === "voted") await this.tx.decided.promise.catch(() => {});
     else {
       this.state = "rolledBack";
       await branch.settle("aborted").catch(() => {});
     }
-    this.isAnswered ||= isOrms;
+    this.isAnswered ||= isFromOrm;
   }
 
   /** Agrees to the commit, and waits for it. */
@@ -188,7 +186,7 @@ export class Enlistment implements LeaseHolder {
   }
 
   /** Notes that one of the application's statements begins, and returns the function to call at its end. */
-  private watch(branch: DatabaseBranch, sql: string, isStream: boolean): Callback {
+  private watch(branch: DatabaseBranch, isStream: boolean): Callback {
     const { tx, name } = this;
     const startMs = performance.now();
     if (!isStream) this.queries++;
@@ -197,9 +195,7 @@ export class Enlistment implements LeaseHolder {
       if (!isStream) this.queries--;
       tx.waits.end(branch);
       branch.onResult(error, result);
-      if (tx.isClosed) return;
-      if (error) tx.noteFailure(name, error, performance.now() - startMs);
-      else tx.hooks.onStatement(name, sql);
+      if (error && !tx.isClosed) tx.noteFailure(name, error, performance.now() - startMs);
     };
   }
 

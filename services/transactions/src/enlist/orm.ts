@@ -3,7 +3,8 @@
 import type { Lender } from "./pools.ts";
 
 /** Opens a transaction, calls `work` with its handle, and commits when that resolves or rolls back when it rejects. */
-type Open<Handle, Options> = (work: (handle: Handle) => Promise<void>, options?: Options) => PromiseLike<unknown>;
+export type Open<Handle, Options> = (work: Work<Handle>, options?: Options) => PromiseLike<unknown>;
+export type Work<Handle> = (handle: Handle) => Promise<void>;
 
 /** @internal */
 export interface Adapter<Handle, Options> {

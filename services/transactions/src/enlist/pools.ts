@@ -13,15 +13,37 @@ export type Lender = Record<string, Method>;
 
 /** Tells a pool on whose behalf it is called. */
 export interface Scope {
-  readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
+  readonly tx: {
+    readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[];
+    readonly job: object;
+    readonly decided: { readonly promise: Promise<void> };
+    interrupt(reason: unknown): void;
+  };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
   readonly enlistment?: {
+    readonly isAnswered: boolean;
     isWaitingFor(pool: Lender): boolean;
     lease(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
   };
 }
 
 export const scopes: AsyncLocalStorage<Scope | undefined> = new AsyncLocalStorage();
+
+/**
+ * Returns a function that makes calls in the present async context, but outside any run. A promise reaction that is
+ * registered here makes the calls, because `AsyncResource` would not leave a context of the library cls-hooked.
+ */
+export function captureContext(): <T>(work: () => Promise<T>) => Promise<T> {
+  const calls: (() => void)[] = [];
+  let wake: (value?: unknown) => void;
+  void scopes.run(undefined, async () => {
+    for (;;) {
+      await new Promise((resolve) => (wake = resolve));
+      while (calls.length > 0) calls.shift()!();
+    }
+  });
+  return (work) => new Promise((resolve) => (calls.push(() => resolve(work())), wake()));
+}
 
 /** A leased connection has a method under this key, which ends the lease and passes the real connection to its argument. */
 export const END_LEASE: unique symbol = Symbol("end lease");
