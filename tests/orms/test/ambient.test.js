@@ -135,7 +135,7 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
     });
 
     if (onCommit === undefined) return;
-    test("runOnTransactionRollback can start a run", async () => {
+    test("runOnTransactionRollback can start a run through `outside`", async () => {
       const [transactions, hook] = [open(orms), Promise.withResolvers()];
       const record = () => hook.resolve(transactions.outside(() => transactions.run(() => both(1))));
       await assert.rejects(

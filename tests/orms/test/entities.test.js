@@ -160,6 +160,19 @@ describe("Sequelize", () => {
     assert.deepEqual(await counts(), [5, 5]);
   });
 
+  test("nor does it skip a soft deletion, or its reversal", async () => {
+    const Note = await stock.db.define("note", {}, { paranoid: true }).sync();
+    const [present, deleted] = [await Note.create(), await (await Note.create()).destroy()];
+    await assert.rejects(
+      runTwice((own) => present.destroy(own)),
+      REUSED,
+    );
+    await assert.rejects(
+      runTwice((own) => deleted.restore(own)),
+      REUSED,
+    );
+  });
+
   test("an instance can be loaded or reloaded in each attempt, and saved again in a later run", async () => {
     const shelf = await Model.findByPk(1);
     await runTwice(async (own) => take(await Model.findByPk(2, own), own));

@@ -6,7 +6,7 @@
 import { MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 import { checkOptionNames } from "@quorate/kernel";
 
-import { type EntityManager, onSequelizeSave, watchEntities } from "./entities.ts";
+import { type EntityManager, onInstance, watchEntities } from "./entities.ts";
 import { type Open, Orm, type Work } from "./orm.ts";
 import { driverLender, ormLender } from "./pools.ts";
 
@@ -43,7 +43,7 @@ interface TypeOrmSource<Handle, Level> {
 
 interface SequelizeInstance<Handle, Options> {
   readonly connectionManager: object;
-  addHook(type: "beforeSave", hook: (instance: object) => void): unknown;
+  addHook(type: "beforeSave" | "beforeDestroy" | "beforeRestore", hook: (instance: object) => void): unknown;
   transaction(options: object, work: Work<NoInfer<Handle>>): Promise<unknown>;
   transaction(options?: Options): Promise<Handle>;
 }
@@ -179,7 +179,7 @@ export function fromKnex<Handle, Options>(knex: {
 export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Handle, Options>): Orm<Handle, Options> {
   const { connectionManager: manager } = sequelize;
   const lender = ormLender("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
-  sequelize.addHook("beforeSave", onSequelizeSave);
+  for (const type of ["beforeSave", "beforeDestroy", "beforeRestore"] as const) sequelize.addHook(type, onInstance);
   return new Orm({
     lender: () => lender,
     open: (work, options) => sequelize.transaction({ ...options }, work),

@@ -29,8 +29,8 @@ const savedBy = new WeakMap<object, Scope["tx"]>();
 /** For each run, the checks that the entities which it has inherited from its request are unchanged. */
 const checks = new WeakMap<object, readonly { tx: Scope["tx"]; isIntact(): boolean }[]>();
 
-/** Is called before Sequelize saves an instance. Its `_options` stand for its state, because `reload` replaces them. */
-export function onSequelizeSave(instance: object, options?: { readonly transaction?: unknown }): void {
+/** Is called before Sequelize writes an instance. Its `_options` stand for its state, because `reload` replaces them. */
+export function onInstance(instance: object, options?: { readonly transaction?: unknown }): void {
   const tx = scopes.getStore()?.tx;
   if (tx !== undefined && options?.transaction) onSave(Reflect.get(instance, "_options") ?? instance, tx);
 }
