@@ -28,7 +28,6 @@ import { writeTypeFiles } from "./pack/type-files.mjs";
 const { values, positionals } = parseArgs({ options: { cached: { type: "boolean" } }, allowPositionals: true });
 const OUTPUT = path.resolve(positionals[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
-if (!isBuilt()) throw new Error("the build is older than its sources: use npm run pack, which builds first");
 
 // Building here would delete files under the tests that pack or run the build at the same time.
 if (!isBuilt()) {
