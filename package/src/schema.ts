@@ -1,4 +1,5 @@
 import { CLIENT_TABLES } from "@quorate/client/tables";
+import { DOCUMENT_TABLES } from "@quorate/documents/tables";
 import { checkOptionNames } from "@quorate/kernel";
 import { partStatements } from "@quorate/postgres";
 import { TRANSACTION_TABLES } from "@quorate/transactions/tables";
@@ -14,17 +15,17 @@ export interface SchemaOptions {
 /**
  * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones that
  * `quorate schema` prints, and are safe to repeat.
- * @param part - `client` for `connect`, or `transactions` for `quorate/transactions`.
+ * @param part - `client` for `connect`, `documents` for `Documents`, or `transactions` for `quorate/transactions`.
  * @param url - The database's address. Only its scheme and the database's name matter.
  * @throws TypeError unless `url` is the address of a database on which that part runs
  * @example
  * for (const sql of schemaStatements("client", "postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
  */
 export function schemaStatements(
-  part: "client" | "transactions",
+  part: "client" | "documents" | "transactions",
   url: string,
   options: SchemaOptions = {},
 ): readonly string[] {
   checkOptionNames(options, { grant: true });
-  return partStatements([CLIENT_TABLES, TRANSACTION_TABLES], part, url, options.grant);
+  return partStatements([CLIENT_TABLES, DOCUMENT_TABLES, TRANSACTION_TABLES], part, url, options.grant);
 }

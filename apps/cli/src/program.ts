@@ -295,7 +295,7 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 function addSchema(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("schema")
-    .argument("<part>", "client or transactions")
+    .argument("<part>", "client, documents or transactions")
     .argument("<url>", "the database's address")
     .description("print the SQL that creates Quorate's tables in a database, or apply it")
     .option("--grant <role>", "the application's role, which may then use the tables (MySQL: USER or USER@HOST)")

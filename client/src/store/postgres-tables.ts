@@ -3,7 +3,7 @@
  * because teams read it in their migrations. docs/internals/tours/postgres-client.md explains the design.
  */
 
-import type { Tables } from "@quorate/postgres";
+import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";
 
 import { BROKEN_HINT, KEYS_HINT } from "./store.ts";
 
@@ -12,23 +12,10 @@ export const SCHEMA = "quorate_client";
 const ADVISORY = 0x51554f52;
 /** A page ends after this many rows, or with the row that reaches this many bytes. */
 const PAGE = { rows: 2000, bytes: 2 ** 20 };
-/**
- * The settings of the two functions that are called from outside. Those for the planner keep each statement on its index, because these
- * tables can grow a thousandfold between two runs of ANALYZE.
- */
-const SETTINGS = `SET search_path = ${SCHEMA}, pg_temp SET plan_cache_mode = force_generic_plan
-  SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`;
+/** The settings of the two functions that are called from outside. */
+const SETTINGS = `SET search_path = ${SCHEMA}, pg_temp ${FUNCTION_SETTINGS}`;
 
-/** Returns the statement that creates a function. `comment` says what the function does. */
-function define(comment: string, signature: string, body: string): string {
-  const lines = comment.replaceAll(/^ */gm, "-- ");
-  return `${lines}\nCREATE OR REPLACE FUNCTION ${SCHEMA}.${signature} LANGUAGE plpgsql AS $$\n${body.replaceAll(/^ {4}/gm, "")} $$`;
-}
-
-/** A repeated `CREATE INDEX IF NOT EXISTS` would lock the table, so we look for the index ourselves. */
-function index(name: string, definition: string): string {
-  return `DO $$ BEGIN IF to_regclass('${SCHEMA}.${name}') IS NULL THEN\n  CREATE INDEX ${name} ON ${SCHEMA}.${definition};\nEND IF; END $$`;
-}
+const { define, index } = statementsIn(SCHEMA);
 
 const TABLES = [
   `-- The server on which the tables were last used. There is one row, which the first client inserts.
@@ -413,13 +400,7 @@ const ENTRANCE = [
   ${SETTINGS} SET lock_timeout = '2s'`,
     `DECLARE current_timeline text; last_failover timestamptz; ignored text;
     BEGIN
-      IF client_version <> ${SCHEMA}.version() THEN
-        RAISE 'the tables in ${SCHEMA} have version %, but this release of Quorate needs version %', ${SCHEMA}.version(), client_version;
-      END IF;
-      IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
-      -- These two settings must last until the commit, which those in the declaration of a function do not.
-      IF current_setting('synchronous_commit') IN ('off', 'local') THEN ignored := set_config('synchronous_commit', 'on', true); END IF;
-      IF current_setting('client_min_messages') = 'error' THEN ignored := set_config('client_min_messages', 'warning', true); END IF;
+      ${callChecks(SCHEMA)}
       IF use_timeline THEN current_timeline := timeline(); END IF;
       SELECT failed_over INTO last_failover FROM server WHERE started = pg_postmaster_start_time() AND xmin = written_by;
       IF NOT FOUND THEN

@@ -1,2 +1,3 @@
 export { isPool, isPostgresUrl, type PostgresPool, type Server, serversAt, withLogin } from "./address.ts";
+export { callChecks, FUNCTION_SETTINGS, statementsIn } from "./statements.ts";
 export { partStatements, schemaAdvice, type Tables } from "./tables.ts";

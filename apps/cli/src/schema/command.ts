@@ -1,6 +1,7 @@
 /** `quorate schema`. */
 
 import { CLIENT_TABLES } from "@quorate/client/tables";
+import { DOCUMENT_TABLES } from "@quorate/documents/tables";
 import { messageOf } from "@quorate/kernel";
 import { isPostgresUrl, partStatements, serversAt } from "@quorate/postgres";
 import { applySchema } from "@quorate/transactions";
@@ -17,7 +18,9 @@ export interface SchemaFlags extends PasswordFlags {
 
 /** Prints the SQL for one part's tables, or applies it. @throws CliError if the database refuses a statement. */
 export async function schema(part: string, url: string, flags: SchemaFlags, terminal: Terminal): Promise<ExitStatus> {
-  const statements = orUsage(() => partStatements([CLIENT_TABLES, TRANSACTION_TABLES], part, url, flags.grant));
+  const statements = orUsage(() =>
+    partStatements([CLIENT_TABLES, DOCUMENT_TABLES, TRANSACTION_TABLES], part, url, flags.grant),
+  );
   if (flags.apply !== true) {
     terminal.write(statements.map((statement) => `${statement};\n`).join(""));
     return EXIT.fine;

@@ -1,0 +1,37 @@
+/** The pieces of SQL that the parts' tables and functions have in common. */
+
+/** Settings for a function that keep each statement on its index, because our tables can grow a thousandfold between two runs of ANALYZE. */
+export const FUNCTION_SETTINGS = `SET plan_cache_mode = force_generic_plan
+  SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`;
+
+interface Statements {
+  /** Returns the statement that creates a function. `comment` says what the function does. */
+  readonly define: (comment: string, signature: string, body: string) => string;
+  /** Returns the statement that creates an index. A repeated `CREATE INDEX IF NOT EXISTS` would lock the table, so it looks first. */
+  readonly index: (name: string, definition: string) => string;
+}
+
+export function statementsIn(schema: string): Statements {
+  return {
+    define(comment, signature, body) {
+      const lines = comment.replaceAll(/^ */gm, "-- ");
+      return `${lines}\nCREATE OR REPLACE FUNCTION ${schema}.${signature} LANGUAGE plpgsql AS $$\n${body.replaceAll(/^ {4}/gm, "")} $$`;
+    },
+    index: (name, definition) =>
+      `DO $$ BEGIN IF to_regclass('${schema}.${name}') IS NULL THEN\n  CREATE INDEX ${name} ON ${schema}.${definition};\nEND IF; END $$`,
+  };
+}
+
+/**
+ * Returns the first lines of the function that a part calls. They refuse another version and a standby, and make the commit durable.
+ * The function needs the parameter `client_version`, and a text variable called `ignored`.
+ */
+export function callChecks(schema: string): string {
+  return `IF client_version <> ${schema}.version() THEN
+        RAISE 'the tables in ${schema} have version %, but this release of Quorate needs version %', ${schema}.version(), client_version;
+      END IF;
+      IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
+      -- These two settings must last until the commit, which those in the declaration of a function do not.
+      IF current_setting('synchronous_commit') IN ('off', 'local') THEN ignored := set_config('synchronous_commit', 'on', true); END IF;
+      IF current_setting('client_min_messages') = 'error' THEN ignored := set_config('client_min_messages', 'warning', true); END IF;`;
+}

@@ -1,0 +1,103 @@
+/**
+ * What an instance can ask of the database that holds the log. PostgreSQL implements this (postgres-tables.ts), and so does the
+ * simulator. There is one call, the _exchange_: a transaction that may write, and that returns what the instance has not seen yet.
+ */
+
+import type { Revocation } from "../state/revocations.ts";
+
+/** An instance that has sent no heartbeat for this long counts as gone. */
+export const INSTANCE_MS = 6000;
+/** An entry stays in the log for at least this long, even if a snapshot covers it, so that all instances can read it. */
+export const TRIM_MS = 15_000;
+/** An instance that lags by more than this has to start over. An answer must fit into a string, together with a document. */
+export const ANSWER_BYTES: number = 128 << 20;
+/** The most names in one page of the backlog. */
+export const BACKLOG_NAMES = 64;
+
+/** A command for one document, at its place in the log. */
+export interface Entry {
+  readonly position: number;
+  /** The database's time in milliseconds since 1970. It never falls from one entry to the next. */
+  readonly timeMs: number;
+  readonly name: string;
+  readonly command: Uint8Array;
+}
+
+/** A document as it is at the request's `position`. It replaces an earlier snapshot, but never a later one. */
+export interface Snapshot {
+  readonly name: string;
+  /** Whether the `change` hook has yet to confirm some of the document's changes. */
+  readonly isUndelivered: boolean;
+  readonly state: Uint8Array;
+}
+
+export interface TableWrite {
+  /** The commands to append. They get consecutive positions. */
+  readonly commands: readonly Pick<Entry, "name" | "command">[];
+  /** The users and documents of the edits. Nothing is written if one of them was revoked after the request's `epoch`. */
+  readonly unrevoked: readonly string[];
+  readonly revocations: readonly Pick<Revocation, "scope" | "name">[];
+  readonly snapshots: readonly Snapshot[];
+  /** Bytes for the other instances. */
+  readonly messages: Uint8Array | undefined;
+  /** `staying` is a heartbeat. */
+  readonly presence: "staying" | "leaving" | undefined;
+}
+
+export interface TableRequest extends Pick<News, "era" | "position"> {
+  readonly instance: string;
+  /** Whether the instance has a `change` hook. */
+  readonly hasHook: boolean;
+  /** The epoch of the last revocation that the instance knows. */
+  readonly epoch: number;
+  /** It is not executed if the instance has to start over. */
+  readonly write?: TableWrite | undefined;
+  /** The documents to return. The list is empty in a request with a `write`. */
+  readonly fetch: readonly string[];
+  /** Asks for the page of the backlog that follows this name. */
+  readonly backlogAfter?: string | undefined;
+}
+
+/** A document's last snapshot, if it has one, and all its entries since. */
+export interface FetchedDocument {
+  readonly state: Uint8Array | undefined;
+  readonly entries: readonly Entry[];
+}
+
+/** What the database has at one moment, as far as the instance lacks it. */
+export interface News {
+  /** Changes whenever commits may have been lost. The same position may mean different entries in two eras. */
+  readonly era: string;
+  /** The end of the log. */
+  readonly position: number;
+  readonly timeMs: number;
+  /**
+   * Whether the instance has to start over, because its era has ended or it lags too far. It then gets all revocations, and no entries
+   * or messages. Only a request without a `write` is answered in this way.
+   */
+  readonly isReset: boolean;
+  /** The entries of all documents after the request's `position`. */
+  readonly entries: readonly Entry[];
+  readonly revocations: readonly Revocation[];
+  readonly messages: readonly { readonly sender: string; readonly data: Uint8Array }[];
+  /** The running instances, with the leader first. That is the oldest one with a `change` hook, or else the oldest of all. */
+  readonly instances: readonly string[];
+  /** The documents of `fetch` in their order. The last ones are left out if the answer gets long. */
+  readonly documents: readonly FetchedDocument[];
+  /** Documents that may need the leader, in the order of their names: those with entries, or with changes for its hook. */
+  readonly backlog: readonly string[] | undefined;
+}
+
+export interface TableAnswer {
+  /** The position before the first of the written commands, or undefined if nothing was written. */
+  readonly writtenAfter: number | undefined;
+  /** It may be left out in the answer to a write. The instance then has to read. */
+  readonly news: News | undefined;
+}
+
+/** Calls either `reply` or `fail`, later and within a timeout. A write that has failed may still commit, unless `isDefinite` is set. */
+export type Exchange = (
+  request: TableRequest,
+  reply: (answer: TableAnswer) => void,
+  fail: (reason: string, isDefinite: boolean) => void,
+) => void;
