@@ -212,13 +212,13 @@ function onEngine(engine, only) {
   return { command: "peers", kind: "clients", only, env: { QUORATE_TEST_ENGINE: engine } };
 }
 
-/** Runs the client's tests on another release of PostgreSQL than Debian's. */
+/** Runs the tests of the client and of documents on another release of PostgreSQL than Debian's. */
 function onPostgres(peer) {
   const prepare = async () => (await import("../testkit/dist/peers/installed.js")).installPeer(peer);
   return {
     command: "peers",
     kind: "clients",
-    only: ["client/dist/store/"],
+    only: ["client/dist/store/", "documents/postgres."],
     env: { QUORATE_TEST_POSTGRES: peer },
     prepare,
   };

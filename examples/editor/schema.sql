@@ -14,8 +14,6 @@ CREATE TABLE IF NOT EXISTS logins (
   expires timestamptz NOT NULL DEFAULT now() + interval '7 days'
 );
 
-CREATE TABLE IF NOT EXISTS notes (name text PRIMARY KEY, data bytea);
-
 CREATE TABLE IF NOT EXISTS search (
   note text PRIMARY KEY,
   version bigint NOT NULL,

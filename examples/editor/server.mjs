@@ -5,12 +5,12 @@ import { createServer } from "node:http";
 
 import express from "express";
 import pg from "pg";
-import { Documents, postgresHooks } from "quorate/node";
+import { Documents } from "quorate/node";
 
 import { index, search } from "./search.mjs";
 import { addUser, logIn, logOut, userOf } from "./users.mjs";
 
-const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER, CLUSTER_SECRET, DISKLESS } = process.env;
+const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME, CLUSTER, CLUSTER_SECRET } = process.env;
 
 const db = new pg.Pool({ connectionString: DATABASE_URL }).on("error", console.error);
 await db.query(readFileSync("schema.sql", "utf8"));
@@ -20,17 +20,16 @@ await addUser(db, "guest", "guest", "read");
 
 const heading = { type: "heading", attrs: { level: 1 }, content: [{ type: "text", text: "Untitled" }] };
 const template = { default: { type: "doc", content: [heading, { type: "paragraph" }] } };
-const notes = postgresHooks(db, { table: "notes" });
+
+// The notes are in PostgreSQL, so instances can come and go. With CLUSTER, they are on the instances' disks instead.
+const members = CLUSTER && Object.fromEntries(CLUSTER.split(",").map((member) => member.split("=")));
+const place = members ? { name: NAME, members, dataDir: `data/${NAME}`, secret: CLUSTER_SECRET } : { database: db };
 
 const documents = await Documents.start({
-  name: NAME,
-  // Without a directory, the table is the only storage, and instances can come and go.
-  dataDir: DISKLESS ? undefined : `data/${NAME}`,
-  members: CLUSTER ? Object.fromEntries(CLUSTER.split(",").map((member) => member.split("="))) : undefined,
-  secret: CLUSTER_SECRET,
+  ...place,
   authenticate: ({ headers }) => userOf(db, headers.cookie),
-  load: async (request) => (await notes.load(request)) ?? template,
-  change: (change) => Promise.all([notes.change(change), index(db, change)]),
+  load: () => template,
+  change: (change) => index(db, change),
 });
 
 const app = express().use(express.static("public"), express.json());

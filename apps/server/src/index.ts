@@ -13,5 +13,6 @@ export { readSavedCluster, saveCluster, type SavedCluster } from "./members/save
 export { type Addresses, type Leadership, RunningNode, type RunningNodeOptions } from "./running-node.ts";
 export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
+export { resolveSettings } from "./settings/resolve.ts";
 export { findPlace, withoutLostData } from "./members/place.ts";
 export { pauseServiceThreads } from "./threads/service-thread.ts";

@@ -26,7 +26,7 @@ import * as Y from "yjs";
 import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
 import { report } from "../report.ts";
 import { type Content, DocumentLoad, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
-import { HOCUSPOCUS } from "./servers.ts";
+import { EMBEDDED, HOCUSPOCUS } from "./servers.ts";
 
 const SCALE = Number(process.env["QUORATE_BENCH_SCALE"] ?? 1);
 const PROFILE = process.env["QUORATE_BENCH_PROFILE"];
@@ -37,18 +37,6 @@ const BURSTS = 6;
 const LETTERS = 5;
 /** Time for a server to finish background work, such as closing documents, before its CPU time is read. */
 const SETTLE_MS = 1000;
-
-/** Source of an application that embeds Quorate. With an empty `dataDir`, the table is its only storage. */
-const QUORATE = `
-const [folder, connectionString, address, port, entry, dataDir] = process.argv.slice(1);
-const pool = new (require("node:module").createRequire(folder + "/")("pg").Pool)({ connectionString });
-import(entry).then(async ({ Documents, postgresHooks }) => {
-  await pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)");
-  const documents = await Documents.start({ ...(dataDir && { dataDir }), ...postgresHooks(pool) });
-  documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
-  process.once("SIGTERM", () => documents.close().finally(() => process.exit()));
-});
-`;
 
 /** A text with a long history: each session types and corrects at a few places, under a client id of its own. */
 function longHistory(): Content {
@@ -132,8 +120,8 @@ try {
   const peer = await measure(HOCUSPOCUS);
   const results = {
     Hocuspocus: peer,
-    "with dataDir": await measure(QUORATE, entry, dataDir),
-    "without a disk": await measure(QUORATE, entry, ""),
+    "with dataDir": await measure(EMBEDDED, entry, dataDir, "export"),
+    "with database": await measure(EMBEDDED, entry, "", "export"),
   };
   report(
     `CPU seconds, and their ratio to Hocuspocus: one document of ${large.update.length} bytes with ${BURSTS} stores, and ${DOCUMENTS} of ${small.update.length} bytes`,

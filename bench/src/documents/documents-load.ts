@@ -129,13 +129,16 @@ let decoded: { readonly update: Uint8Array; readonly keys: readonly number[] } =
  * updates that arrive together.
  */
 function keysOf(update: Uint8Array): readonly number[] {
-  if (update[0] === 1 && update[1] === 1) {
+  // Most updates have one client, one struct and one letter.
+  if (update[0] === 1 && update[1] === 1 && update.at(-3) === 1) {
     const reader = new Reader(update.subarray(2));
     return [uint.read(reader) * CLOCKS + uint.read(reader)];
   }
   // Decoding is slow, and all people in a document get the same bytes, so remember the last result.
   if (Buffer.compare(update, decoded.update) !== 0) {
-    const keys = Y.decodeUpdate(update).structs.map(({ id }) => id.client * CLOCKS + id.clock);
+    const keys = Y.decodeUpdate(update).structs.flatMap(({ id, length }) =>
+      Array.from({ length }, (_, at) => id.client * CLOCKS + id.clock + at),
+    );
     decoded = { update: new Uint8Array(update), keys };
   }
   return decoded.keys;

@@ -19,7 +19,7 @@ const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
  */
 export const HOCUSPOCUS = `
 const { createRequire } = require("node:module");
-const [folder, connectionString, address, port] = process.argv.slice(1);
+const [folder, connectionString, address, port, redisPort] = process.argv.slice(1);
 const peer = createRequire(folder + "/");
 const pool = new (peer("pg").Pool)({ connectionString });
 const database = new (peer("@hocuspocus/extension-database").Database)({
@@ -28,8 +28,22 @@ const database = new (peer("@hocuspocus/extension-database").Database)({
   store: ({ documentName, state }) =>
     pool.query("INSERT INTO documents VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET data = $2", [documentName, state]),
 });
-const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(port), quiet: true, timeout: 3_600_000, extensions: [database] });
-pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
+const redis = redisPort ? [new (peer("@hocuspocus/extension-redis").Redis)({ host: address, port: Number(redisPort) })] : [];
+const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(port), quiet: true, timeout: 3_600_000, extensions: [...redis, database] });
+pool.query("CREATE TABLE IF NOT EXISTS documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
+`;
+
+/** Source of an application that embeds Quorate. With an empty `dataDir`, its log is in PostgreSQL. */
+export const EMBEDDED = `
+const [folder, connectionString, address, port, entry, dataDir, isExporting] = process.argv.slice(1);
+const pool = new (require("node:module").createRequire(folder + "/")("pg").Pool)({ connectionString });
+import(entry).then(async ({ Documents, postgresHooks }) => {
+  await pool.query("CREATE TABLE IF NOT EXISTS documents (name text PRIMARY KEY, data bytea)");
+  const { load, change } = postgresHooks(pool);
+  const documents = await Documents.start({ ...(dataDir ? { dataDir } : { database: pool }), load, ...(isExporting && { change }) });
+  documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
+  process.once("SIGTERM", () => documents.close().finally(() => process.exit()));
+});
 `;
 
 export interface Server {

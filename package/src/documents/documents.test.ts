@@ -5,7 +5,7 @@ import { createServer, get, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
@@ -105,13 +105,17 @@ test("a call that was cancelled while it waited for the load hook writes nothing
   assert.deepEqual(labels.filter(Boolean), ["later"]);
 });
 
-test("the calls that may load a document pass their context to the hooks", async () => {
+test("the calls that may load a document pass their context to the hooks", async (t) => {
   const [contexts, changed] = [new Set<string>(), [] as unknown[]];
   const load = ({ document, context }: { document: string; context?: unknown }) => {
     contexts.add(`${document} ${String(context)}`);
     return { text: "Dear" };
   };
-  const documents = await Documents.start({ load, change: ({ context }) => changed.push(context) });
+  const documents = await Documents.start({
+    dataDir: await newDirectory(t),
+    load,
+    change: ({ context }) => changed.push(context),
+  });
   try {
     await documents.keep("kept", "label", { context: "a" });
     await documents.replace("replaced", { text: "Hello" }, { context: "b" });
@@ -123,13 +127,35 @@ test("the calls that may load a document pass their context to the hooks", async
   assert.deepEqual(changed, ["b", "c"]);
 });
 
-test("a replacement that the change hook has not stored has an unknown outcome, and is stored later", async () => {
+test("a replacement that the change hook has not stored has an unknown outcome, and is stored later", async (t) => {
   const stored: unknown[] = [];
   let calls = 0;
   const change = ({ text }: DocumentChange) => (++calls === 1 ? Promise.reject(new Error("down")) : stored.push(text));
-  await using documents = await Documents.start({ load: () => undefined, change, flags: { logLevel: "silent" } });
+  await using documents = await Documents.start({
+    dataDir: await newDirectory(t),
+    load: () => undefined,
+    change,
+    flags: { logLevel: "silent" },
+  });
   const expected = { code: "unavailable", outcome: "unknown", message: /has yet to store that: down/ };
   await assert.rejects(documents.replace("page", { text: "new" }), expected);
   await documents.close();
   assert.deepEqual(stored, ["new"]);
 });
+
+test("a start needs exactly one place for the log, and refuses the options that would have no effect there", async () => {
+  const database = "postgres://127.0.0.1:1/none";
+  await assert.rejects(Documents.start({ load: () => null, change() {} }), /`database`.*PostgreSQL.*`dataDir`/);
+  for (const more of [{ dataDir: "data" }, { members: {} }, { flags: { documentsUnloadMs: 1 } }]) {
+    await assert.rejects(Documents.start({ database, ...more }), /has no effect with `database`/);
+  }
+  await assert.rejects(Documents.start({ database, flags: { httpPort: 1 } }), /httpPort is not an option/);
+  await assert.rejects(Documents.start({ database: "mysql://db" }), TypeError);
+  await assert.rejects(Documents.start({ database, signal: AbortSignal.timeout(50) }), { code: "cancelled" });
+});
+
+async function newDirectory(t: TestContext): Promise<string> {
+  const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-documents-"));
+  t.after(() => rm(directory, { recursive: true }));
+  return directory;
+}

@@ -1,5 +1,5 @@
 /**
- * Serves shared documents from the application's own HTTP server, using a node that runs in the application's thread.
+ * Serves shared documents from the application's own HTTP server, in the application's thread.
  */
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
@@ -17,19 +17,22 @@ import { DocumentContent } from "@quorate/documents/client";
 import { checkHooks, HOOK_NAMES, type Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 import { checkOptionNames, checkText, type OptionNames, refuseOptions } from "@quorate/kernel";
+import type { PostgresPool } from "@quorate/postgres";
 
-import { Embedded } from "../node/embedded.ts";
 import { checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "../node/options.ts";
 import { Calls } from "../open/calls.ts";
-import { type Scratch, scratchFor } from "./scratch.ts";
+import { CALL_MS } from "../open/lifetime.ts";
+import { type Host, startHost } from "./hosts.ts";
 import { interceptUpgrades } from "./upgrades.ts";
 
 export interface DocumentsOptions<Context = unknown>
   extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {
   /**
-   * Directory for this node's data, on a disk that lasts. Without it, your database is the only storage: the `load` and
-   * `change` hooks are required, and a crash loses the edits that `change` has not stored yet.
+   * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings are used for
+   * two connections of our own. Any number of instances can share it, and need neither disks nor `members`.
    */
+  readonly database?: string | PostgresPool | undefined;
+  /** In place of a `database`: the directory for this node's copy of the log, on a disk that lasts. */
   readonly dataDir?: string | undefined;
   /** This instance's name, which is one of `members`. Default `n1`. */
   readonly name?: string | undefined;
@@ -37,29 +40,28 @@ export interface DocumentsOptions<Context = unknown>
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
+const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, database: true, signal: true };
 /** The options of a call for which hooks may be called. */
 type LoadingCallOptions = CallOptions & {
   /**
-   * What the `load` hook gets as its `context`, and the `change` hook after `replace`, `delete` and `restore`. If documents
-   * are refreshed, the default is the context of the user who was last admitted to the document on this node.
+   * What the `load` hook gets as its `context`, and the `change` hook after `replace`, `delete` and `restore`.
    */
   readonly context?: unknown;
 };
 
 const LOADING_OPTIONS: OptionNames<LoadingCallOptions> = { signal: true, timeoutMs: true, context: true };
-/** Pause before a call asks again whether a majority can be reached. */
+/** Pause before a call asks again whether the log can be reached. */
 const RETRY_MS = 100;
+/** The longest name of a document or a user. */
+const NAME_UNITS = 500;
 
 /**
  * Serves shared documents from your application's HTTP server. Each call that waits takes `signal` and `timeoutMs`, whose
  * default is the `timeoutMs` option of `start`.
  */
 export class Documents {
-  private readonly node: Embedded;
+  private host!: Host;
   private readonly calls: Calls;
-  /** The temporary directory of an instance without a `dataDir`. */
-  private readonly scratch: Scratch | undefined;
   /** The document server. It is set at startup, and again when the service restarts after a failure. */
   private server!: DocumentServer;
   /** The functions that undo each {@link mount}. */
@@ -67,10 +69,11 @@ export class Documents {
   private hasStopped = false;
 
   /**
-   * Starts a node that serves documents. Without `members`, it is a cluster of one.
+   * Starts to serve documents, whose log is in a `database` or in a `dataDir`. With a `dataDir` but no `members`, the node is a
+   * cluster of one.
    * @throws TypeError or RangeError that names a wrong option.
    * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
-   *   cluster does not accept this node, or `cancelled`.
+   *   cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20 s, or `cancelled`.
    * @example
    * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
    */
@@ -80,32 +83,25 @@ export class Documents {
     checkNodeOptionNames(options, OPTIONS);
     checkCall(options, OPTIONS);
     checkHooks(untyped);
-    const { prepareWith } = await import("@quorate/documents/server");
-    const scratch = options.dataDir === undefined ? scratchFor(untyped) : undefined;
-    try {
-      const documents = new Documents(untyped, scratch);
-      const prepare = prepareWith(untyped, (server) => (documents.server = server));
-      const { node, calls } = documents;
-      const drain = (timeoutMs: number) => calls.drained(timeoutMs);
-      const afterStop = (): void => {
+    const documents = new Documents(untyped);
+    const { calls } = documents;
+    documents.host = await startHost(untyped, {
+      onServer: (server) => (documents.server = server),
+      drain: (timeoutMs) => calls.drained(timeoutMs),
+      afterStop() {
         documents.hasStopped = true;
-        calls.rejectAll((outcome) => node.closedError(outcome));
-      };
-      await node.start({ ownServices: { documents: prepare }, drain, afterStop }, { signal: options.signal });
-      return documents;
-    } catch (error) {
-      scratch?.remove();
-      throw error;
-    }
+        calls.rejectAll((outcome) => documents.host.closedError(outcome));
+      },
+    });
+    return documents;
   }
 
-  private constructor({ name = "n1", dataDir = "", ...options }: DocumentsOptions, scratch: Scratch | undefined) {
-    this.scratch = scratch;
-    this.node = new Embedded({ ...options, dataDir, ...scratch?.options, name, services: ["documents"] });
+  private constructor({ timeoutMs = CALL_MS, database }: DocumentsOptions) {
+    const log = database === undefined ? "a majority of the members" : "the database";
     this.calls = new Calls(
-      this.node.timeoutMs,
+      timeoutMs,
       () => {},
-      () => "check that a majority of the members is running and connected, and that your hooks answer",
+      () => `check that ${log} is running and connected, and that your hooks answer`,
     );
   }
 
@@ -120,7 +116,7 @@ export class Documents {
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
     }
-    this.node.checkOpen();
+    if (this.host.isClosed) throw this.host.closedError("never");
     checkText("path", path);
     if (!path.startsWith("/")) throw new RangeError(`the path must begin with a slash, but is ${path}`);
     const start = path.replace(/\/+$/, "");
@@ -149,7 +145,7 @@ export class Documents {
     request: Pick<IncomingMessage, "headers" | "url" | "socket">,
     name: string = "",
   ): void {
-    if (name !== "") checkTexts({ name });
+    if (typeof name !== "string") throw new TypeError("the name must be a string");
     this.server.adopt(socket, request, name);
   }
 
@@ -188,7 +184,7 @@ export class Documents {
 
   /**
    * Saves a document's current content as a labelled version.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
    *   have been kept, or may still be kept later. `refused` if there is no such document, or a limit is reached.
    * @example
    * await documents.keep("notes", "First draft");
@@ -202,7 +198,7 @@ export class Documents {
    * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit. It resolves
    * when the `change` hook has stored that edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
    *   have been restored, or may still be restored later. `refused` if there is no such version.
    * @example
    * const [first] = await documents.content().versions("notes");
@@ -215,9 +211,9 @@ export class Documents {
   }
 
   /**
-   * Empties a document, including the replicas that clients hold, and removes its versions. If documents are refreshed, it
-   * first asks the `load` hook for what other instances have stored. It resolves when the `change` hook has stored the deletion.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   * Empties a document, including the replicas that clients hold, and removes its versions.
+   * It resolves when the `change` hook has stored the deletion.
+   * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
    *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
    *   `refused` if there is no such document, or if the `load` hook fails.
    * @example
@@ -231,11 +227,11 @@ export class Documents {
   /**
    * Replaces a document's whole content, for example by a backup or an import, and creates the document if necessary.
    * Open editors receive the change as an edit. The call resolves when the `change` hook has stored it, so do not write the
-   * row yourself. A client that returns later cannot merge the old content back. If several instances replace a document
-   * by the same content, it appears once.
+   * row yourself. A client that returns later cannot merge the old content back. Of several replacements at once, exactly
+   * one stays.
    * @param content - A whole document as a Yjs update, or JSON with the roots by name. Only an update is a backup, because
    *   JSON does not say which nested values were shared types.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
    *   `outcome` is `unknown`, the document may have been replaced, or may still be replaced later. It is safe to call again.
    *   `refused` if the content is invalid or too large, or if the `load` hook fails.
    * @example
@@ -272,7 +268,7 @@ export class Documents {
    * for each of those clients, so change your own permissions first. Once the call has resolved, no edit is stored from
    * a client that the hook has not admitted again. Without that hook, tokens that were issued earlier are refused.
    * @param target - A user's name, `{ user }` or `{ document }`.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the access
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the access
    *   may have been ended, or may still be ended later. It is safe to call again.
    * @example
    * await documents.revoke({ user: "ann" });
@@ -298,7 +294,7 @@ export class Documents {
   /**
    * Lists the users who have a document open, on all nodes, in the order of their names. A node that does not answer
    * within two seconds is left out.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @throws QuorateError `unavailable` if this node cannot reach the log.
    * @example
    * await documents.users("notes"); // [{ user: "ann", access: "write", connections: 2 }]
    */
@@ -310,7 +306,7 @@ export class Documents {
   /**
    * Lists up to 1,000 documents whose changes the `change` hook has not confirmed yet, with their last errors. Those
    * with the most failures come first.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @throws QuorateError `unavailable` if this node cannot reach the log.
    * @example
    * for (const { document, failures, error } of await documents.undelivered()) console.log(document, failures, error);
    */
@@ -321,27 +317,25 @@ export class Documents {
   /**
    * Returns the `host:port` of one of the node's own ports: `http`, for `quorate status` and `quorate documents`, or
    * `peer`.
+   * @throws RangeError with a `database`, because such an instance has no ports.
    * @example
    * console.log(`quorate status --endpoints ${documents.address("http")}`);
    */
   address(port: string): string {
-    return this.node.address(port);
+    return this.host.address(port);
   }
 
   /**
    * Stops the node. It disconnects the clients, and spends up to `timeoutMs` storing edits in progress and delivering
-   * pending changes. The default is 3 s, or 8 s without a `dataDir`.
-   * @throws QuorateError `unavailable` if there is no `dataDir` and the `change` hook has not stored all edits in time. The
-   *   message names a directory in which they are kept.
+   * pending changes. The default is 3 s.
    * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes stay stored.
    * @example
    * process.on("SIGTERM", () => void documents.close());
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    const timeoutMs = closeTimeout(options, this.scratch ? 8000 : 3000);
+    const timeoutMs = closeTimeout(options, 3000);
     for (const unmount of this.unmounts.splice(0)) unmount();
-    await this.node.close(timeoutMs);
-    this.scratch?.close(this.server.stats().undelivered);
+    await this.host.close(timeoutMs);
   }
 
   /** The same as {@link close}, for `await using`. */
@@ -351,11 +345,11 @@ export class Documents {
 
   /** Calls are refused only once the node has stopped, because `close` still runs the `change` hook, which may make some. */
   private checkRunning(): void {
-    if (this.hasStopped) throw this.node.closedError("never");
+    if (this.hasStopped) throw this.host.closedError("never");
   }
 
   /**
-   * Runs `work` within a call's timeout. It first waits for a majority, because a write that has not been sent can be given up
+   * Runs `work` within a call's timeout. It first waits until the log can be reached, because a write that has not been sent can be given up
    * with the outcome `never`.
    */
   private call<T>(
@@ -380,8 +374,8 @@ export class Documents {
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
         if (answer.type === "undelivered") throw new QuorateError("unavailable", answer.reason, "unknown");
         const outcome = answer.type === "unknown" ? "unknown" : "never";
-        if (this.node.isClosed) throw this.node.closedError(outcome);
-        throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);
+        if (this.host.isClosed) throw this.host.closedError(outcome);
+        throw new QuorateError("unavailable", this.server.unreachable, outcome);
       };
       run().catch((error: unknown) => call.reject(error));
     });
@@ -391,5 +385,9 @@ export class Documents {
 function checkTexts(values: Readonly<Record<string, unknown>>): void {
   for (const [what, value] of Object.entries(values)) {
     if (typeof value !== "string" || value === "") throw new TypeError(`the ${what} must be a non-empty string`);
+    // Half of a surrogate pair would become another character in the log, and a long name would not fit into the table's index.
+    if (what !== "label" && (value.length > NAME_UNITS || /\p{Surrogate}/u.test(value))) {
+      throw new RangeError(`the ${what} must be valid Unicode of at most ${NAME_UNITS} characters`);
+    }
   }
 }

@@ -31,7 +31,6 @@ export function applicationOf(settings: DocumentsSettings, own: Hooks): Applicat
       "--documents-unload-ms needs the load and change hooks, because an unloaded document exists only in your database",
     );
   }
-  if (settings.documentsRefreshMs > 0 && !hooks.load) throw unusable("--documents-refresh-ms needs the load hook");
   const verify = verifierOf(settings);
   if (hooks.authenticate) return { hooks, access: hookAccess(hooks.authenticate, verify) };
   return { hooks, access: verify ? tokenAccess(verify) : openAccess };

@@ -6,25 +6,43 @@
 import { getHeapStatistics } from "node:v8";
 
 import { REPLICA_DEFAULTS } from "@quorate/consensus";
+import type { Group, ServiceNode } from "@quorate/host";
+import type { Codec } from "@quorate/kernel";
 import { guardedClock, type ThreadHost, type ThreadService } from "@quorate/service";
 
 import { applicationOf } from "./application.ts";
-import { DocumentServer, LIST_BYTES } from "./gateway/server.ts";
+import { DocumentServer, type DocumentServerOptions, randomId } from "./gateway/server.ts";
 import type { Hooks } from "./hooks/hooks.ts";
+import { ClusterLog } from "./log/cluster-log.ts";
 import { documentOperations } from "./operations.ts";
+import { type Peers, presenceCodec, PresenceLink, type PresenceVocabulary } from "./rooms/presence-link.ts";
 import type { DocumentsSettings } from "./settings.ts";
+import type { DocumentResult } from "./state/commands.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
 /**
  * The share of the heap that open documents may take. It is only a third, because checking an edit or restoring a
  * version makes temporary copies of a document.
  */
-const OPEN_SHARE = 1 / 3;
+export const OPEN_BYTES: number = getHeapStatistics().heap_size_limit / 3;
+/**
+ * The memory quota for the index of documents and versions: a quarter of the heap. This member proposes it to the
+ * cluster.
+ */
+const LIST_BYTES = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /**
  * The documents service takes a checkpoint after only this fraction of `--checkpoint-bytes`. Its log must stay short,
  * because a restart needs up to a second to replay each megabyte.
  */
 const LOG_SHARE = 1 / 16;
+
+/** The record codec of the awareness process, which never persists anything. */
+const NO_RECORDS: Codec<never> = {
+  write: () => {},
+  read: () => {
+    throw new Error("awareness states are not stored");
+  },
+};
 
 export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
   return serviceOf(serverOf(host, settings, {}));
@@ -49,9 +67,7 @@ export function prepareWith(
 function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): DocumentServer {
   const { node, logger } = host;
   const application = applicationOf(settings, hooks);
-  const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE, {
-    keepsDeleted: settings.documentsKeepDeleted,
-  });
+  const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
   const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
     ...host.group,
@@ -60,16 +76,54 @@ function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): 
     quotaBytes: settings.documentsBytes,
     memoryQuotaBytes: LIST_BYTES,
   });
-  return new DocumentServer({
-    node,
-    group,
+  return clusterServer(node, group, {
     documents,
-    presenceId: group.id + 1,
     ...application,
     clock: guardedClock(host.fail),
     onHookFailure: (hook, error) => node.warnings.warn("application", `the hook ${hook} has failed`, error),
     settings,
     onError: (error) => logger.error({ err: error }, "a call has failed"),
+  });
+}
+
+/** Creates the server of a node whose group replicates `options.documents`. Awareness states travel under the next group id. */
+export function clusterServer(
+  node: ServiceNode,
+  group: Group<DocumentResult>,
+  options: Omit<DocumentServerOptions, "log" | "peers" | "atEnd">,
+): DocumentServer {
+  const { settings, clock, onError } = options;
+  const peers: Peers = {
+    all: () => [...node.peers.keys()],
+    tell(message, to = peers.all()) {
+      if (to.length > 0) link.request({ to, message }, () => {});
+    },
+    onOutput: () => {},
+  };
+  const link = node.host<PresenceVocabulary>({
+    group: group.id + 1,
+    name: "presence in documents",
+    process: new PresenceLink(),
+    messages: presenceCodec,
+    records: NO_RECORDS,
+    onOutput: (output) => peers.onOutput(output),
+    onNote: () => {},
+    onError,
+    stopped: "done",
+  });
+  return new DocumentServer({
+    ...options,
+    log: new ClusterLog({
+      ...options,
+      group,
+      randomId,
+      quotaBytes: settings.documentsBytes,
+      memoryQuotaBytes: LIST_BYTES,
+    }),
+    peers,
+    registry: node.metrics.registry,
+    clock: { ...clock, wallMs: () => node.clock.wallMs() },
+    atEnd: (write) => node.turn.atEnd(write),
   });
 }
 

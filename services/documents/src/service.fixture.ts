@@ -14,7 +14,8 @@ import { until } from "@quorate/testkit/wait";
 
 import { applicationOf } from "./application.ts";
 import { documents as service } from "./service.ts";
-import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
+import type { DocumentServer, DocumentServerOptions } from "./gateway/server.ts";
+import { clusterServer } from "./prepare.ts";
 import { type DocumentsSettings, settings } from "./settings.ts";
 import type { DocumentResult } from "./state/commands.ts";
 import { DocumentStore } from "./state/document-store.ts";
@@ -47,11 +48,8 @@ export async function startDocuments(
       const group = node.replicate({ ...own, machine: documents });
       const all = { ...defaultsOf(settings), ...options };
       const { access, hooks } = applicationOf(all, options.hooks ?? {});
-      const server = new DocumentServer({
-        node,
-        group,
+      const server = clusterServer(node, group, {
         documents,
-        presenceId: own.id + 1,
         onError: rethrow,
         onHookFailure: (_hook, error) => rethrow(error),
         clock: systemClock,

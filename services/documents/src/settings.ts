@@ -14,7 +14,6 @@ export interface DocumentsSettings {
   readonly documentsChangeMs: number;
   readonly documentsChangeCalls: number;
   readonly documentsUnloadMs: number;
-  readonly documentsRefreshMs: number;
   readonly documentsOrigins: "*" | readonly string[];
   readonly documentsBytes: number;
   readonly documentsRate: number;
@@ -60,13 +59,6 @@ export const settings: SettingTable<DocumentsSettings> = {
     ...wholeNumber("a whole number of milliseconds", 0, 2_592_000_000),
     fallback: 0,
     isCompared: true,
-  },
-  documentsRefreshMs: {
-    argument: "<ms>",
-    description:
-      "interval at which the load hook is asked again for open documents, to merge what other instances have stored; 0 never asks again",
-    ...wholeNumber("a whole number of milliseconds", 0, 3_600_000),
-    fallback: 0,
   },
   documentsOrigins: {
     argument: "<list>",

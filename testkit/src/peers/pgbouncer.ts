@@ -59,6 +59,10 @@ export class PgBouncer {
     });
   }
 
+  get pid(): number | undefined {
+    return this.process.pid;
+  }
+
   remove(): Promise<void> {
     return this.process.remove();
   }

@@ -33,7 +33,7 @@ test("the example editor", (t) => {
   return useExample(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
 });
 
-test("the example editor keeps every letter through rolling deployments without disks", (t) => {
+test("the example editor keeps every letter through twenty deployments that kill its instances", (t) => {
   return deployWhileTyping(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
 });
 
@@ -48,9 +48,10 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
   const { load, change } = postgresHooks(db, { table: "public.Pages", columns });
   assert.deepEqual([await load({ document: "p" }), await load({ document: "q" })], [undefined, undefined]);
   const doc = new Y.Doc();
+  let version = 0;
   const state = (edit: (text: Y.Text) => void) => {
     edit(doc.getText("text"));
-    return { document: "p", update: Y.encodeStateAsUpdate(doc) };
+    return { document: "p", update: Y.encodeStateAsUpdate(doc), version: ++version };
   };
   const early = state((text) => text.insert(0, "secret \\u0000 \0"));
   await change(state((text) => text.delete(0, 7)));
@@ -59,7 +60,7 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
     ["a", "b", "c"].map((key) => {
       const other = new Y.Doc();
       other.getMap("map").set(key, 1);
-      return change({ document: "p", update: Y.encodeStateAsUpdate(other) });
+      return change({ document: "p", update: Y.encodeStateAsUpdate(other), version: 0 });
     }),
   );
   const words = "\\u0000 \ufffd";
@@ -69,15 +70,4 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
   assert.ok(!Buffer.from(stored).includes("secret"));
   Y.applyUpdate(doc, stored);
   assert.equal(doc.getMap("map").size, 3);
-});
-
-test("the hooks for PostgreSQL notice a new row among others, although its column spells the name differently", async () => {
-  await db.query("CREATE TABLE numbered (name bigint PRIMARY KEY, data bytea)");
-  const { load } = postgresHooks(db, { table: "numbered" });
-  const sizes = () => Promise.all(["1", "02"].map(async (document) => (await load({ document }))?.length));
-  assert.deepEqual(await sizes(), [undefined, undefined]);
-  await db.query("INSERT INTO numbered VALUES (2, $1)", [Buffer.of(0, 0)]);
-  const invalid = assert.rejects(load({ document: "no number" }), /invalid input syntax/);
-  assert.deepEqual(await sizes(), [undefined, 2]);
-  await invalid;
 });

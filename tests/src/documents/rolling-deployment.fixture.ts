@@ -1,6 +1,6 @@
 /**
  * Deploys `examples/editor` twenty times behind a load balancer, without disks, while two people type in real browsers and
- * a crowd types in other notes.
+ * a crowd types in other notes. Each deployment kills the old instance.
  */
 
 import assert from "node:assert/strict";
@@ -33,9 +33,10 @@ export async function deployWhileTyping(t: TestContext, application: Application
   });
   await once(balancer.listen(BALANCER_PORT, host), "listening");
   t.after(() => balancer.close());
-  const deploy = async (): Promise<void> => {
-    const variables = { DISKLESS: "1", PORT: `${BALANCER_PORT + release + 1}` };
+  const deploy = async (beforeSwitch?: () => Promise<void>): Promise<void> => {
+    const variables = { PORT: `${BALANCER_PORT + release + 1}` };
     await application.start(`release ${release + 1}`, [process.execPath, "server.mjs"], variables);
+    await beforeSwitch?.();
     release++;
   };
   const retire = async (old: number): Promise<void> =>
@@ -60,12 +61,10 @@ export async function deployWhileTyping(t: TestContext, application: Application
   await seeEachOther();
   await retire(1);
   await seeEachOther();
-  for (let done = 1; done < DEPLOYMENTS; done++) {
-    // This visitor's edit is acknowledged just before its instance stops, and no browser can bring it back.
-    await crowd.visit();
-    await deploy();
-    await crowd.visit();
-    await retire(release - 1);
+  for (let done = 0; done < DEPLOYMENTS; done++) {
+    // This visitor's edit is acknowledged just before its instance is killed, and no browser can bring it back.
+    await deploy(() => crowd.visit());
+    await application.kill(`release ${release - 1}`);
   }
   await seeEachOther();
   await Promise.all([ann.stop(), bob.stop(), crowd.leave()]);
@@ -76,7 +75,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
 
   // Close both browsers, so that only the table can bring the letters to a further instance.
   await Promise.all([first.close(), second.close()]);
-  await retire(release);
+  await application.kill(`release ${release}`);
   await deploy();
   await shows(await open("guest"));
   await crowd.check();

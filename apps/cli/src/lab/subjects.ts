@@ -10,6 +10,7 @@ const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["etcd", () => import("@quorate/etcd/simulation")],
   ["documents", () => import("@quorate/documents/simulation")],
   ["document-hooks", () => import("@quorate/documents/simulation/hooks")],
+  ["document-table", () => import("@quorate/documents/simulation/table")],
 ]);
 
 /** Lists the names of the protocols and services. */

@@ -10,7 +10,7 @@ import { Administration } from "./administration.ts";
 import { startDocuments } from "../service.fixture.ts";
 import { commandCodec, type DocumentCommand } from "../state/commands.ts";
 import type { OnLoaded } from "../storage/loading.ts";
-import { StoreCalls } from "./store-calls.ts";
+import { ClusterLog } from "../log/cluster-log.ts";
 
 /**
  * Creates the document `a` with the text "bad text", and a version with the text "old". The functions in `before` and
@@ -27,8 +27,8 @@ async function withVersion(t: TestContext) {
   const text = editor.getText("text");
   const before: (() => void)[] = [];
   const after: (() => void)[] = [];
-  class Calls extends StoreCalls {
-    override execute(...call: Parameters<StoreCalls["execute"]>): void {
+  class Log extends ClusterLog {
+    override execute(...call: Parameters<ClusterLog["execute"]>): void {
       for (const step of before.splice(0)) step();
       super.execute(...call);
       for (const step of after.splice(0)) step();
@@ -36,11 +36,18 @@ async function withVersion(t: TestContext) {
   }
   let ids = 0;
   const randomId = (): number => ++ids;
-  const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
-  t.after(() => calls.close());
-  const recall = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
-  const loading = { recall, prepareLatest: recall, lastContextOf: () => undefined };
-  const options = { documents: store, calls, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
+  const log = new Log({
+    group,
+    documents: store,
+    quotaBytes: Infinity,
+    clock: systemClock,
+    randomId,
+    onError: assert.ifError,
+  });
+  t.after(() => log.close());
+  const prepareLatest = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
+  const loading = { prepareLatest };
+  const options = { documents: store, log, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
   const administration = new Administration(options);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");

@@ -1,7 +1,7 @@
 /** The operator's commands for documents: list, keep and restore versions, replace, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
-import { type Doc, DocumentError, replacementOf } from "@quorate/crdt/document";
+import { type Doc, DocumentError } from "@quorate/crdt/document";
 import type { Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
@@ -12,12 +12,12 @@ import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
 import type { Awaitable, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { restoring } from "../state/restoring.ts";
+import { replacing, restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
 import type { Hindrance, Loading } from "../storage/loading.ts";
 import { rowOf } from "../storage/rows.ts";
-import { isRefused, type StoreCalls } from "./store-calls.ts";
+import { isRefused, type DocumentLog } from "../log/log.ts";
 
 export interface DocumentSummary {
   readonly name: string;
@@ -48,8 +48,8 @@ const RESTORE_ATTEMPTS = 3;
 
 export interface AdministrationOptions {
   readonly documents: DocumentStore;
-  readonly calls: Pick<StoreCalls, "catchUp" | "execute">;
-  readonly loading: Pick<Loading, "lastContextOf" | "prepareLatest" | "recall">;
+  readonly log: Pick<DocumentLog, "catchUp" | "execute">;
+  readonly loading: Pick<Loading, "prepareLatest">;
   readonly feed: Pick<ChangeFeed, "hasHook" | "whenDelivered">;
   readonly randomId: () => number;
   /** The context for the `load` and `change` hooks, as JSON. */
@@ -59,12 +59,12 @@ export interface AdministrationOptions {
 export class Administration {
   private readonly options: AdministrationOptions;
   private readonly documents: DocumentStore;
-  private readonly calls: AdministrationOptions["calls"];
+  private readonly log: AdministrationOptions["log"];
 
   constructor(options: AdministrationOptions) {
     this.options = options;
     this.documents = options.documents;
-    this.calls = options.calls;
+    this.log = options.log;
   }
 
   /**
@@ -74,22 +74,22 @@ export class Administration {
    * @throws TypeError if the context is not a JSON value, or is too long.
    */
   guardedBy(mayWrite: () => boolean, context?: unknown): Administration {
-    const calls: AdministrationOptions["calls"] = {
-      catchUp: (reply) => this.calls.catchUp(reply),
+    const log: AdministrationOptions["log"] = {
+      catchUp: (name, reply) => this.log.catchUp(name, reply),
       execute: (command, reply) =>
-        mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
+        mayWrite() ? this.log.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
     };
-    return new Administration({ ...this.options, calls, context: contextText(context) });
+    return new Administration({ ...this.options, log, context: contextText(context) });
   }
 
-  /** Resolves to whether this node has reached a majority. */
+  /** Resolves to whether this node has reached the log. */
   catchUp(): Promise<boolean> {
-    return new Promise((resolve) => this.calls.catchUp(resolve));
+    return new Promise((resolve) => this.log.catchUp(undefined, resolve));
   }
 
-  /** Lists up to `limit` documents in the order of their names, starting after the name `after`. */
+  /** Lists up to `limit` of a cluster's documents in the order of their names, starting after the name `after`. */
   list(after: string, limit: number): Promise<Answer<readonly DocumentSummary[]>> {
-    return this.read(() => {
+    return this.read(undefined, () => {
       let names: string[] = [];
       let last: string | undefined;
       for (const [name, { exists }] of this.documents.documents) {
@@ -111,7 +111,7 @@ export class Administration {
 
   /** Lists a document's versions. The value is undefined if there is no such document. */
   versions(name: string): Promise<Answer<readonly DocumentVersion[] | undefined>> {
-    return this.read(() => {
+    return this.read(name, () => {
       const document = this.documents.documents.get(name);
       return document?.exists === true ? versionsOf(document) : undefined;
     });
@@ -119,8 +119,10 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   async keep(name: string, label: string): Promise<Answer<undefined>> {
-    const [{ loading }, context] = [this.options, this.contextFor(name)];
-    const hindrance = await new Promise<Hindrance | undefined>((resolve) => loading.recall(name, context, resolve));
+    const { loading, context } = this.options;
+    const hindrance = await new Promise<Hindrance | undefined>((resolve) =>
+      loading.prepareLatest(name, context, resolve),
+    );
     return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
   }
 
@@ -144,14 +146,14 @@ export class Administration {
     this.replaceBy(name, wanted, reply);
   }
 
-  /** Deletes a document, including what its row has, and waits until the `change` hook has stored that. */
+  /** Deletes a document, and waits until the `change` hook has stored that. */
   delete(name: string): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginDelete(name, resolve));
   }
 
   /** Works like {@link delete}, but passes the answer to a callback. */
   beginDelete(name: string, reply: Reply): void {
-    this.options.loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
+    this.options.loading.prepareLatest(name, this.options.context, (hindrance) => {
       if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
       this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply));
     });
@@ -188,13 +190,13 @@ export class Administration {
       const { restores } = document;
       const update = this.difference(name, version);
       if (update === undefined) return reply({ type: "unavailable" });
-      this.calls.execute(this.withContext({ type: "restore", name, versionMs, restores, update }), (outcome) => {
+      this.log.execute(this.withContext({ type: "restore", name, versionMs, restores, update }), (outcome) => {
         // Retry at once. The competing restore comes earlier in the log, so this node has already applied it.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
         else this.replyWhenStored(name, "restored", answerOf(outcome), reply);
       });
     };
-    this.calls.catchUp((isCurrent) => {
+    this.log.catchUp(name, (isCurrent) => {
       if (isCurrent) attempt(RESTORE_ATTEMPTS);
       else reply({ type: "unavailable" });
     });
@@ -202,11 +204,11 @@ export class Administration {
 
   private replaceBy(name: string, wanted: Doc, reply: Reply): void {
     const { documents, loading } = this.options;
-    loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
+    loading.prepareLatest(name, this.options.context, (hindrance) => {
       if (hindrance !== undefined) return reply(hindered(hindrance));
       let update: Uint8Array;
       try {
-        update = replacementOf(documents.read(name), wanted);
+        update = replacing(documents.read(name), wanted, this.options.randomId());
         if (!documents.hasRoomFor(name, update)) return reply({ type: "refused", reason: TOO_LARGE });
       } catch (error) {
         if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
@@ -219,13 +221,12 @@ export class Administration {
   }
 
   /**
-   * Executes a command and waits until the application has stored its effect. A later command on another instance then finds
-   * it in the row, so the last one wins.
+   * Executes a command and waits until the application has stored its effect.
    * @param again - Starts over, if the command was based on a state that the document no longer has.
    */
   private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
     const { name } = command;
-    this.calls.execute(this.withContext(command), (outcome) => {
+    this.log.execute(this.withContext(command), (outcome) => {
       if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
       if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
         return this.overwrite({ type: "deleteDamaged", name }, reply, again);
@@ -244,14 +245,9 @@ export class Administration {
     });
   }
 
-  /** Returns the context for the hooks: the caller's, or else that of the user who was last admitted on this node. */
-  private contextFor(name: string): string | undefined {
-    return this.options.context ?? this.options.loading.lastContextOf(name);
-  }
-
   /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */
   private withContext(command: Awaitable): DocumentCommand {
-    return this.options.feed.hasHook ? { type: "awaited", command, context: this.contextFor(command.name) } : command;
+    return this.options.feed.hasHook ? { type: "awaited", command, context: this.options.context } : command;
   }
 
   /**
@@ -268,9 +264,9 @@ export class Administration {
     }
   }
 
-  private read<T>(value: () => T): Promise<Answer<T>> {
+  private read<T>(name: string | undefined, value: () => T): Promise<Answer<T>> {
     return new Promise((resolve) => {
-      this.calls.catchUp((isCurrent) => {
+      this.log.catchUp(name, (isCurrent) => {
         resolve(isCurrent ? { type: "done", value: value() } : { type: "unavailable" });
       });
     });
@@ -278,7 +274,7 @@ export class Administration {
 
   private execute(command: DocumentCommand): Promise<Answer<undefined>> {
     return new Promise((resolve) => {
-      this.calls.execute(command, (outcome) => resolve(answerOf(outcome)));
+      this.log.execute(command, (outcome) => resolve(answerOf(outcome)));
     });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The steps before each use of a document: the client is authenticated, this node catches up with the log, and a
- * document that the cluster does not have is fetched through the `load` hook.
+ * document that the log does not have is fetched through the `load` hook.
  */
 
 import { ValueLost } from "@quorate/consensus";
@@ -8,10 +8,10 @@ import { ValueLost } from "@quorate/consensus";
 import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
 import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import type { Author } from "../state/revocations.ts";
-import { type Hindrance, type Loading, type OnLoaded, UNAVAILABLE } from "../storage/loading.ts";
+import { type Author, IRREVOCABLE } from "../state/revocations.ts";
+import { type Hindrance, type Loading, type OnLoaded, unreached } from "../storage/loading.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
-import type { StoreCalls } from "./store-calls.ts";
+import type { DocumentLog } from "../log/log.ts";
 
 export interface AdmissionOptions extends Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
@@ -25,13 +25,13 @@ const NOT_AUTHENTICATED: Hindrance = { type: "failed", reason: "the access could
 export class Admission {
   private readonly options: AdmissionOptions;
   private readonly hooks: HookCalls;
-  private readonly calls: StoreCalls;
+  private readonly log: DocumentLog;
   private readonly loading: Loading;
 
-  constructor(options: AdmissionOptions, hooks: HookCalls, calls: StoreCalls, loading: Loading) {
+  constructor(options: AdmissionOptions, hooks: HookCalls, log: DocumentLog, loading: Loading) {
     this.options = options;
     this.hooks = hooks;
-    this.calls = calls;
+    this.log = log;
     this.loading = loading;
   }
 
@@ -70,8 +70,8 @@ export class Admission {
    * @param context - The caller's context for that hook, as JSON.
    */
   load(name: string, reply: OnLoaded, context?: string): void {
-    this.calls.catchUp((isCurrent) => {
-      if (!isCurrent) return reply(UNAVAILABLE);
+    this.log.catchUp(name, (isCurrent) => {
+      if (!isCurrent) return reply(unreached(this.log));
       this.whenIntact(name, reply, context);
     });
   }
@@ -83,7 +83,7 @@ export class Admission {
   authorOf(user: string, context?: string): Author {
     // An author goes into the replicated log, so it carries the context only if a `change` hook needs it there.
     const isNeeded = this.options.change !== undefined && context !== undefined;
-    return { user, epoch: Number.MAX_SAFE_INTEGER, ...(isNeeded && { context }) };
+    return { user, epoch: IRREVOCABLE, ...(isNeeded && { context }) };
   }
 
   /**
@@ -93,7 +93,7 @@ export class Admission {
   private renewContext(document: string, { user, context }: Author): void {
     const { changes } = this.options.documents;
     if (context === undefined || !changes.isOutdated(document, user, context)) return;
-    this.calls.execute({ type: "renewContext", document, user, context }, () => {});
+    this.log.execute({ type: "renewContext", document, user, context }, () => {});
   }
 
   /**

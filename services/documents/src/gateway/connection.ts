@@ -72,7 +72,7 @@ const QUIET_MS = 20_000;
 /** Returns why a document name is invalid, or "" if it is valid. */
 export function nameFault(name: string): string {
   // oxlint-disable-next-line no-control-regex -- names with these characters are refused
-  const isValid = name !== "" && name.length <= NAME_UNITS && !/[\u0000-\u001f\u007f]/.test(name);
+  const isValid = name !== "" && name.length <= NAME_UNITS && !/[\u0000-\u001f\u007f\p{Surrogate}]/u.test(name);
   return isValid ? "" : `a document's name must have 1 to ${NAME_UNITS} characters, none of them control characters`;
 }
 

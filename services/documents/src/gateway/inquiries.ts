@@ -6,9 +6,8 @@
 import type { NodeId } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
-import type { DeliveryFailure } from "../hooks/change-feed.ts";
+import type { UndeliveredChange } from "../hooks/change-feed.ts";
 import type { Inquiry, PresenceMessage, PresenceVocabulary } from "../rooms/presence-link.ts";
-import type { DocumentStore } from "../state/document-store.ts";
 import type { Answer } from "./administration.ts";
 import type { DocumentGateway } from "./gateway.ts";
 
@@ -22,26 +21,14 @@ export interface DocumentUser {
   readonly connections: number;
 }
 
-/** A document with changes that the `change` hook has not confirmed yet. */
-export interface UndeliveredChange {
-  readonly document: string;
-  /** The users whose edits are waiting. */
-  readonly users: readonly string[];
-  /** Number of calls that have failed in a row. The count starts again when another node becomes the leader. */
-  readonly failures: number;
-  /** The message of the last failure, with the values of the context masked. It is absent if no call has failed. */
-  readonly error?: string;
-}
-
 /** What one node knows about each topic. */
 interface Knowledge {
   readonly users: DocumentUser;
-  readonly failures: DeliveryFailure;
+  readonly failures: UndeliveredChange;
 }
 
 export interface InquiriesOptions {
   readonly gateway: DocumentGateway;
-  readonly documents: DocumentStore;
   readonly clock: Clock;
   readonly peers: () => readonly NodeId[];
   readonly tell: (message: PresenceMessage, to: readonly NodeId[]) => void;
@@ -72,18 +59,13 @@ export class Inquiries {
 
   /** Lists the documents that wait for the `change` hook, those with the most failures first. */
   async undelivered(): Promise<Answer<readonly UndeliveredChange[]>> {
-    const { gateway, documents } = this.options;
+    const { gateway } = this.options;
     if (!gateway.feed.hasHook) return { type: "done", value: [] };
     if (!(await this.catchUp())) return { type: "unavailable" };
-    const failures = await this.askAll("failures", "");
-    const failed = new Map(failures.map((each) => [each.document, each]));
-    const all = Array.from(documents.changes.pending.keys(), (name) => ({
-      document: name,
-      users: documents.changes.usersOf(name),
-      failures: 0,
-      ...failed.get(name),
-    }));
-    return { type: "done", value: mostFailed(all) };
+    // The leader's list comes last and so prevails. This node's own stands in for it if the leader does not answer.
+    const ofLeader = await this.askAll("failures", "");
+    const all = new Map([...gateway.feed.undelivered(), ...ofLeader].map((each) => [each.document, each]));
+    return { type: "done", value: mostFailed([...all.values()]) };
   }
 
   /** Handles another node's inquiry or answer, or the news that a node is unreachable. */
@@ -105,9 +87,9 @@ export class Inquiries {
     for (const node of this.options.peers()) this.onPeer({ type: "gone", node });
   }
 
-  /** Resolves to false on a node that is cut off from the majority, whose answer would omit most of the cluster. */
+  /** Resolves to false on a node that is cut off from the log, whose answer would omit most of the other nodes. */
   private catchUp(): Promise<boolean> {
-    return new Promise((resolve) => this.options.gateway.calls.catchUp(resolve));
+    return new Promise((resolve) => this.options.gateway.log.catchUp(undefined, resolve));
   }
 
   private async askAll<Topic extends keyof Knowledge>(
@@ -138,7 +120,7 @@ export class Inquiries {
 
   private known({ topic, document }: Inquiry): readonly Knowledge[keyof Knowledge][] {
     const { rooms, feed } = this.options.gateway;
-    if (topic === "failures") return mostFailed(feed.failures());
+    if (topic === "failures") return feed.isLeading ? mostFailed(feed.undelivered()) : [];
     return byUser(
       rooms.permissionsIn(document).map(({ user = "", canWrite }) => {
         return { user, access: canWrite ? "write" : "read", connections: 1 };

@@ -6,13 +6,11 @@
 import { randomInt } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { getHeapStatistics } from "node:v8";
 
-import type { Driver, Group, ServiceNode } from "@quorate/host";
 import { type AcceptUpgrade, json, type Route, send } from "@quorate/http";
 import { type ClientSocket, type UpgradeRequest, WebSocketPort } from "@quorate/http/websocket";
-import type { Codec, NodeId } from "@quorate/kernel";
-import { type Clock, drain, type StateSize } from "@quorate/service";
+import { drain, type StateSize } from "@quorate/service";
+import type { Registry } from "prom-client";
 
 import type { Application } from "../application.ts";
 import type { Send } from "../client/content.ts";
@@ -20,10 +18,8 @@ import { contextText } from "../hooks/context.ts";
 import { hookCall } from "../hooks/hook-calls.ts";
 import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
-import { presenceCodec, PresenceLink, type PresenceMessage, type PresenceVocabulary } from "../rooms/presence-link.ts";
+import type { Peers } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
-import type { DocumentResult } from "../state/commands.ts";
-import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
 import { roomOf } from "../wire/room-url.ts";
 import type { Credentials } from "./access.ts";
@@ -33,14 +29,12 @@ import { DocumentGateway, type GatewayOptions } from "./gateway.ts";
 import { Inquiries } from "./inquiries.ts";
 import { DocumentMetrics, type DocumentStats } from "./metrics.ts";
 
-export interface DocumentServerOptions extends Application, Pick<GatewayOptions, "onHookFailure"> {
+export interface DocumentServerOptions
+  extends Application, Pick<GatewayOptions, "log" | "documents" | "clock" | "atEnd" | "onHookFailure"> {
   readonly settings: DocumentsSettings;
-  readonly node: ServiceNode;
-  readonly group: Group<DocumentResult>;
-  readonly documents: DocumentStore;
-  /** The id under which the node runs the process that exchanges awareness states with other nodes. */
-  readonly presenceId: number;
-  readonly clock: Clock;
+  readonly peers: Peers;
+  /** Where the metrics go, if anybody can read them. */
+  readonly registry?: Registry;
   /** Memory limit for partly received messages, across all clients. Default: 256 MiB. */
   readonly partialBytes?: number;
   readonly onError: (error: unknown) => void;
@@ -50,25 +44,12 @@ const PATH = "/documents";
 
 /** Maximum length of a message. Other Yjs servers have the same limit, which is the default of the `ws` package. */
 const MESSAGE_BYTES = 100 << 20;
-/**
- * The memory quota for the index of documents and versions: a quarter of the heap. This member proposes it to the
- * cluster.
- */
-export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /** Interval between pings. A client that sends nothing between two pings is considered gone. */
 const PING_MS = 30_000;
 /** The share of a shutdown's grace period for which clients stay connected, to get their last acknowledgements. */
 const ACKNOWLEDGING_SHARE = 1 / 4;
 /** How long a shutdown waits for clients to confirm the end of their connections. A sleeping laptop never does. */
 const GOODBYE_MS = 1000;
-
-/** The record codec of the awareness process, which never persists anything. */
-const NO_RECORDS: Codec<never> = {
-  write: () => {},
-  read: () => {
-    throw new Error("awareness states are not stored");
-  },
-};
 
 export class DocumentServer {
   /** The handlers for WebSocket upgrades, by path prefix. */
@@ -83,13 +64,12 @@ export class DocumentServer {
   private readonly clients = new Set<ClientSocket>();
   private readonly gateway: DocumentGateway;
   private readonly route: RouteOptions;
-  private readonly link: Driver<PresenceVocabulary>;
-  private readonly metrics: DocumentMetrics;
+  private readonly metrics: DocumentMetrics | undefined;
   private readonly stopPinging: () => void;
   private isClosing = false;
 
   constructor(options: DocumentServerOptions) {
-    const { node, group, documents, onError, settings, clock } = options;
+    const { log, peers, registry, atEnd, documents, onError, settings, clock } = options;
     const origins = settings.documentsOrigins;
     const pages = { origins, ofOwnHost: true, remedy: "see --documents-origins" };
     this.sockets = new WebSocketPort({
@@ -101,50 +81,40 @@ export class DocumentServer {
     });
     const accept: AcceptUpgrade = (request, ...rest) => this.upgrade(request.url!.slice(PATH.length), request, ...rest);
     this.upgrades = new Map([[PATH, accept]]);
-    const peers = (): readonly NodeId[] => [...node.peers.keys()];
-    const tell = (message: PresenceMessage, to = peers()): void => {
-      if (to.length > 0) this.link.request({ to, message }, () => {});
-    };
+    const tell: Peers["tell"] = (message, to) => peers.tell(message, to);
     const gateway = new DocumentGateway({
-      group,
+      log,
       documents,
-      quotaBytes: settings.documentsBytes,
-      memoryQuotaBytes: LIST_BYTES,
       rate: settings.documentsRate,
-      clock: { ...clock, wallMs: () => node.clock.wallMs() },
+      clock,
       randomId,
       ...hooksOf(options),
-      onOutcome: (outcome) => this.metrics.count(outcome),
+      onOutcome: (outcome) => this.metrics?.count(outcome),
       onError,
-      atEnd: (write) => node.turn.atEnd(write),
-      nodes: () => node.peers.size + 1,
+      atEnd,
+      nodes: () => peers.all().length + 1,
       tell,
     });
     this.gateway = gateway;
-    this.inquiries = new Inquiries({ gateway, documents, clock, peers, tell, randomId });
+    this.inquiries = new Inquiries({ gateway, clock, peers: () => peers.all(), tell, randomId });
     this.administration = this.gateway.administration;
     const requests = new ContentRequests(documents, this.gateway);
-    this.route = { pages, requests, updateBytes: MESSAGE_BYTES, wallMs: () => node.clock.wallMs() };
+    this.route = { pages, requests, updateBytes: MESSAGE_BYTES, wallMs: () => clock.wallMs() };
     const answer: Route["answer"] = (request) => answerOverHttp(request, request.url!.slice(PATH.length), this.route);
     this.routes = new Map([[`${PATH}/**`, { method: "ANY", answer }]]);
-    this.link = node.host<PresenceVocabulary>({
-      group: options.presenceId,
-      name: "presence in documents",
-      process: new PresenceLink(),
-      messages: presenceCodec,
-      records: NO_RECORDS,
-      onOutput: (output) => {
-        gateway.rooms.onPeer(output);
-        this.inquiries.onPeer(output);
-      },
-      onNote: () => {},
-      onError,
-      stopped: "done",
-    });
+    peers.onOutput = (output) => {
+      gateway.rooms.onPeer(output);
+      this.inquiries.onPeer(output);
+    };
     this.stopPinging = clock.every(PING_MS, () => {
       for (const client of this.clients) client.ping();
     });
-    this.metrics = new DocumentMetrics(node.metrics.registry, () => this.stats());
+    this.metrics = registry && new DocumentMetrics(registry, () => this.stats());
+  }
+
+  /** The sentence that tells a caller that the log cannot be reached. */
+  get unreachable(): string {
+    return this.gateway.log.unreachable;
   }
 
   /** Returns the statistics for the node's status. */
@@ -236,7 +206,7 @@ export class DocumentServer {
     this.inquiries.close();
     this.gateway.close();
     this.stopPinging();
-    this.metrics.close();
+    this.metrics?.close();
   }
 
   private serve(client: ClientSocket, handshake: Handshake): void {
@@ -251,23 +221,22 @@ export class DocumentServer {
   }
 }
 
-function randomId(): number {
+export function randomId(): number {
   return randomInt(1, 2 ** 32);
 }
 
 /** Wraps the application's hooks in the callback style that the gateway uses. */
 function hooksOf(options: DocumentServerOptions) {
-  const { access, hooks, settings, node, onHookFailure } = options;
+  const { access, hooks, settings, clock, onHookFailure } = options;
   return {
     authorize: hookCall((request: Credentials & { readonly document: string }) =>
-      access(request.document, request, node.clock.wallMs()),
+      access(request.document, request, clock.wallMs()),
     ),
     load: hooks.load && hookCall(hooks.load),
     change: hooks.change && hookCall(hooks.change),
     stateless: hooks.stateless && hookCall(hooks.stateless),
     hookMs: settings.documentsHookMs,
     unloadMs: settings.documentsUnloadMs,
-    refreshMs: settings.documentsRefreshMs,
     changeMs: settings.documentsChangeMs,
     changeCalls: settings.documentsChangeCalls,
     onHookFailure,

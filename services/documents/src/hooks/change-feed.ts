@@ -7,11 +7,12 @@
  * delivers the change again.
  */
 
-import type { StoreCalls } from "../gateway/store-calls.ts";
+import { encodeCached } from "@quorate/crdt/document";
+
+import type { DocumentLog } from "../log/log.ts";
 import type { Receipt } from "../state/changes.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { contextField, messageOf } from "./context.ts";
-import { encodeWhole } from "../storage/known-ids.ts";
 import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
 import type { DocumentChange } from "./hooks.ts";
 import { withContent } from "./readable.ts";
@@ -25,12 +26,15 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "hoo
   readonly changeCalls: number;
 }
 
-/** A document whose last call of the `change` hook has failed. */
-export interface DeliveryFailure {
+/** A document with changes that the `change` hook has not confirmed yet. */
+export interface UndeliveredChange {
   readonly document: string;
-  /** Number of calls that have failed in a row. */
+  /** The users whose edits are waiting. */
+  readonly users: readonly string[];
+  /** Number of calls that have failed in a row. The count starts again when another node becomes the leader. */
   readonly failures: number;
-  readonly error: string;
+  /** The message of the last failure, with the values of the context masked. It is absent if no call has failed. */
+  readonly error?: string;
 }
 
 /** The progress of reporting one changed document to the `change` hook. */
@@ -73,7 +77,7 @@ const RECEIPT_MS = 100;
 export class ChangeFeed {
   private readonly options: ChangeFeedOptions;
   private readonly hooks: HookCalls;
-  private readonly calls: StoreCalls;
+  private readonly log: DocumentLog;
   private readonly deliveries = new Map<string, Delivery>();
   /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
   private readonly due = new Set<Delivery>();
@@ -87,13 +91,14 @@ export class ChangeFeed {
   /** Number of running calls, and how many of them are retries. */
   private running = 0;
   private retrying = 0;
-  private isLeading = false;
+  /** Whether this node calls the hook. */
+  isLeading = false;
   private isFlushing = false;
 
-  constructor(options: ChangeFeedOptions, hooks: HookCalls, calls: StoreCalls) {
+  constructor(options: ChangeFeedOptions, hooks: HookCalls, log: DocumentLog) {
     this.options = options;
     this.hooks = hooks;
-    this.calls = calls;
+    this.log = log;
   }
 
   /** Whether changes are on their way to the application. */
@@ -105,12 +110,13 @@ export class ChangeFeed {
     return this.options.change !== undefined;
   }
 
-  /** Lists the documents whose last call on this node has failed. */
-  failures(): readonly DeliveryFailure[] {
-    if (!this.isLeading) return [];
-    return [...this.deliveries.values()]
-      .filter(({ failures }) => failures > 0)
-      .map(({ name, failures, error }) => ({ document: name, failures, error }));
+  /** Lists the documents in this node's store that wait for the hook. Only the leader knows of failures. */
+  undelivered(): readonly UndeliveredChange[] {
+    const { changes } = this.options.documents;
+    return Array.from(changes.pending.keys(), (document) => {
+      const { failures = 0, error = "" } = (this.isLeading ? this.deliveries.get(document) : undefined) ?? {};
+      return { document, users: changes.usersOf(document), failures, ...(failures > 0 && { error }) };
+    });
   }
 
   /**
@@ -157,8 +163,8 @@ export class ChangeFeed {
    */
   whenDelivered(name: string, reply: (failure: string | undefined) => void): void {
     const { documents, clock, hookMs } = this.options;
-    this.calls.catchUp((isCurrent) => {
-      if (!isCurrent) return reply("this node cannot reach a majority of the members");
+    this.log.catchUp(name, (isCurrent) => {
+      if (!isCurrent) return reply(this.log.unreachable);
       const version = documents.changes.awaited(name)?.version;
       if (version === undefined) return reply(undefined);
       const waiters = this.waiters.get(name) ?? new Set();
@@ -288,7 +294,7 @@ export class ChangeFeed {
       users: documents.changes.usersOf(name),
       ...contextField(documents.changes.contextOf(name)),
       version,
-      update: encodeWhole(documents.read(name)),
+      update: encodeCached(documents.read(name)),
       isDeleted: !documents.documents.get(name)!.exists,
     });
   }
@@ -296,7 +302,7 @@ export class ChangeFeed {
   private confirm(): void {
     const receipts = this.receipts.splice(0);
     if (receipts.length === 0) return;
-    this.calls.execute({ type: "delivered", receipts }, ({ type }) => {
+    this.log.execute({ type: "delivered", receipts }, ({ type }) => {
       for (const { name } of receipts) {
         const delivery = this.deliveries.get(name)!;
         if (!this.options.documents.changes.pending.has(name)) this.deliveries.delete(name);

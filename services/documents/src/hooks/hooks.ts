@@ -39,14 +39,14 @@ export interface Grant<Context = unknown> {
   readonly untilMs?: number | undefined;
 }
 
-/** The argument of the `load` hook, which is called when a client opens a document that the cluster does not have, and at each refresh. */
+/** The argument of the `load` hook, which is called when a client opens a document that the log does not have. */
 export interface LoadRequest<Context = unknown> {
   readonly document: string;
   /** The context that `authenticate` returned for the client that opens the document. */
   readonly context?: Context | undefined;
 }
 
-/** The argument of the `change` hook, which is called after a document was edited, restored, replaced or deleted, or its row has lost edits. */
+/** The argument of the `change` hook, which is called after a document was edited, restored, replaced or deleted. */
 export interface DocumentChange<Context = unknown> extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
@@ -101,9 +101,8 @@ export interface Hooks<Context = unknown> {
   readonly authenticate?: ((request: AuthenticateRequest) => Awaitable<Grant<Context> | null | undefined>) | undefined;
   /**
    * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
-   * cluster does not have the document. With `--documents-refresh-ms`, it is also called at each refresh, and before each
-   * `change`, `replace` and `delete`. Clients wait for the first result. Several nodes may call the hook for one document, but
-   * only one first result is applied.
+   * log does not have the document, and clients wait for it. Several nodes may call the hook for one document, but only one
+   * result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */

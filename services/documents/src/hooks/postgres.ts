@@ -1,15 +1,13 @@
 /**
- * Hooks that load documents from a PostgreSQL table and store them there, in the same format as Hocuspocus's database
+ * Hooks that import documents from the application's own PostgreSQL table and export them there, in the same format as Hocuspocus's database
  * extension.
  */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
-
+import { includes } from "@quorate/crdt/document";
 import { checkOptionNames } from "@quorate/kernel";
 
-import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
-import { type ReadableContent, withContent } from "./readable.ts";
+import { copyOf, type ReadableContent, withContent } from "./readable.ts";
 
 export interface PostgresHooksOptions {
   /**
@@ -34,6 +32,7 @@ export interface PostgresHooksOptions {
 /** A `Pool` or a `Client` of `pg`. */
 interface Database {
   query(sql: string, values: unknown[]): Promise<{ rows: unknown[] }>;
+  on?(event: "error", listener: () => void): unknown;
 }
 
 /**
@@ -41,11 +40,8 @@ interface Database {
  * node calls it again later.
  */
 const ATTEMPTS = 10;
-/** Memory limit for the rows that only the cache holds, and the memory that a row takes besides its content. */
-const RECENT_BYTES = 64 << 20;
-const ROW_BYTES = 1000;
-/** The version of a row that does not exist. */
-const NO_ROW = "";
+/** For how many documents the hooks remember their last write. */
+const REMEMBERED = 10_000;
 
 /**
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
@@ -62,7 +58,7 @@ export function postgresHooks(
   options: PostgresHooksOptions = {},
 ): {
   readonly load: (request: Pick<LoadRequest, "document">) => Promise<Uint8Array | undefined>;
-  readonly change: (change: Pick<DocumentChange, "document" | "update">) => Promise<void>;
+  readonly change: (change: Pick<DocumentChange, "document" | "update" | "version">) => Promise<void>;
 } {
   const { table: given = "documents", columns = {} } = checked(database, options);
   const table = given.split(".").map(quoted).join(".");
@@ -73,38 +69,26 @@ export function postgresHooks(
   // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
   const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data
     FROM ${table} WHERE ${name} = $1`;
-  const versions = new Versions(
-    database,
-    `SELECT xmin::text, array_positions($1, ${name}) AS places FROM ${table} WHERE ${name} = ANY ($1)`,
-  );
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
     WHERE ${name} = $1 AND xmin::text = $${written.length + 2} RETURNING xmin::text`;
-  const recent = new RecentRows();
-  const rowOf = async (document: string): Promise<Row | undefined> => {
-    const known = recent.get(document);
-    const { rows } = await database.query(select, [document, known?.xmin ?? NO_ROW]);
+  // When PostgreSQL restarts, the connections that these hooks have left idle report errors. Without a listener, those end the process.
+  database.on?.("error", () => {});
+  /** The last write of each row that had nothing but the written version. A later version can overwrite it unread. */
+  const writes = new Map<string, { readonly xmin: string; readonly version: number }>();
+  /** Reads a row, but leaves out its content if it still has the given `xmin`. */
+  const rowOf = async (document: string, xmin = ""): Promise<Row | undefined> => {
+    const { rows } = await database.query(select, [document, xmin]);
     const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
-    if (found === undefined) {
-      recent.set(document, { data: null, xmin: NO_ROW });
-      return undefined;
-    }
-    const row =
-      found.xmin === known?.xmin ? known : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
-    recent.set(document, row);
-    return row;
+    return found && { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
   };
   return {
-    load: async ({ document }) => {
-      // Only a name that has been read before shares a query, because one that does not fit its column would fail them all.
-      const known = recent.get(document);
-      const isCurrent = known !== undefined && known.xmin === (await versions.of(document));
-      return (isCurrent ? known : await rowOf(document))?.data ?? undefined;
-    },
-    change: async ({ document, update }) => {
+    load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
+    change: async ({ document, update, version }) => {
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-        const row = await rowOf(document);
+        const last = writes.get(document);
+        const row = await rowOf(document, last !== undefined && last.version < version ? last.xmin : undefined);
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
@@ -113,7 +97,10 @@ export function postgresHooks(
           ? database.query(insert, values)
           : database.query(replace, [...values, row.xmin]));
         const stored = rows[0] as Pick<Row, "xmin"> | undefined;
-        if (stored !== undefined) return recent.set(document, { data: whole, xmin: stored.xmin });
+        if (stored === undefined) continue;
+        if (writes.size >= REMEMBERED) writes.clear();
+        if (whole === update) writes.set(document, { xmin: stored.xmin, version });
+        return;
       }
       throw new Error(`the row of ${document} keeps changing, or a policy forbids writing it`);
     },
@@ -134,81 +121,14 @@ interface Row {
   readonly xmin: string;
 }
 
-/**
- * Reads the versions of rows. All that are asked for in one turn of the event loop share a query, so the refreshes of idle
- * documents, which the node starts together, take a single connection from the application's pool.
- */
-class Versions {
-  private readonly database: Database;
-  private readonly sql: string;
-  /** The query that is about to be sent. */
-  private next: { readonly names: string[]; readonly xmins: Promise<readonly string[]> } | undefined;
-
-  constructor(database: Database, sql: string) {
-    this.database = database;
-    this.sql = sql;
-  }
-
-  async of(name: string): Promise<string> {
-    if (this.next === undefined) {
-      const names: string[] = [];
-      this.next = { names, xmins: nextTurn().then(() => this.query(names)) };
-    }
-    const at = this.next.names.push(name) - 1;
-    return (await this.next.xmins)[at]!;
-  }
-
-  private async query(names: readonly string[]): Promise<readonly string[]> {
-    this.next = undefined;
-    const { rows } = await this.database.query(this.sql, [names]);
-    const xmins = names.map(() => NO_ROW);
-    // Rows are matched by their places among the names, because a column such as `uuid` may spell a name differently.
-    for (const { xmin, places } of rows as { readonly xmin: string; readonly places: readonly number[] }[]) {
-      for (const place of places) xmins[place - 1] = xmin;
-    }
-    return xmins;
-  }
-}
-
-/**
- * Remembers rows, so that a row is neither transferred nor decoded again while its version stays the same. It keeps the
- * rows that were used last, and also finds every row whose bytes are still in use elsewhere. The node holds the bytes of
- * each document that it refreshes, so those are found however large they are together.
- */
-class RecentRows {
-  private readonly rows = new Map<string, Row>();
-  private bytes = 0;
-  /** The rows that no longer fit into `rows`. */
-  private readonly evicted = new Map<string, { readonly data: WeakRef<Uint8Array>; readonly xmin: string }>();
-  private readonly collected = new FinalizationRegistry<string>((name) => this.evicted.delete(name));
-
-  get(name: string): Row | undefined {
-    const evicted = this.evicted.get(name);
-    const data = evicted?.data.deref();
-    return data === undefined ? this.rows.get(name) : { data, xmin: evicted!.xmin };
-  }
-
-  set(name: string, row: Row): void {
-    this.delete(name);
-    this.rows.set(name, row);
-    this.bytes += ROW_BYTES + (row.data?.length ?? 0);
-    for (const [oldest, { data, xmin }] of this.rows) {
-      if (this.bytes <= RECENT_BYTES) return;
-      this.delete(oldest);
-      if (data === null) continue;
-      const evicted = { data: new WeakRef(data), xmin };
-      this.evicted.set(oldest, evicted);
-      this.collected.register(data, oldest, evicted);
-    }
-  }
-
-  delete(name: string): void {
-    const [row, evicted] = [this.rows.get(name), this.evicted.get(name)];
-    if (row !== undefined) this.bytes -= ROW_BYTES + (row.data?.length ?? 0);
-    if (evicted !== undefined) this.collected.unregister(evicted);
-    this.rows.delete(name);
-    this.evicted.delete(name);
-  }
+/** Returns an update with everything in a document's `update` and in its `row`. */
+function merged(update: Uint8Array, row: Uint8Array): Uint8Array {
+  if (includes(copyOf(update), row)) return update;
+  // Load the row first, and merge the update into it. An outdated update may still contain content that was deleted
+  // since, and this order keeps that content out of the row.
+  const doc = copyOf(row);
+  doc.apply(update);
+  return doc.encode();
 }
 
 /**

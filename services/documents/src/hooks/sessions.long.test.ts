@@ -17,7 +17,6 @@ import { openWithYWebsocket, type RunningService, startDocuments } from "../serv
 import { CLOSE } from "../wire/channel.ts";
 import { connect, refusalOf } from "./clients.fixture.ts";
 import type { DocumentChange, Grant } from "./hooks.ts";
-import { withContent } from "./readable.ts";
 
 const limits = { timeout: 60_000 };
 const HOUR_MS = 3_600_000;
@@ -264,28 +263,6 @@ test("a stop keeps retrying a failed change without backing off", limits, async 
   // With the usual backoff, the tenth call would come after 45 s.
   await service.server.close(40_000);
   assert.equal(service.documents.changes.pending.size, 0);
-});
-
-test("after a failed first write, another instance's row is merged and not overwritten", limits, async (t) => {
-  const other = new Y.Doc();
-  other.getText("other").insert(0, "y");
-  let row: Uint8Array | undefined;
-  const service = await startDocuments(t, {
-    hooks: {
-      load: () => row,
-      change: ({ update }) => {
-        if (row !== undefined) return (row = update);
-        row = Y.encodeStateAsUpdate(other);
-        throw new Error("duplicate key");
-      },
-    },
-    onHookFailure: () => {},
-    documentsChangeMs: 0,
-    documentsRefreshMs: HOUR_MS,
-  });
-  await edit(service, "page");
-  await until(() => service.documents.changes.pending.size === 0);
-  assert.deepEqual(withContent({ update: row! }).json, { other: "y", text: "x" });
 });
 
 test("an upload that ends after untilMs is checked again", limits, async (t) => {

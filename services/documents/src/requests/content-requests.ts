@@ -20,7 +20,7 @@ import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
-import type { Hindrance } from "../storage/loading.ts";
+import { type Hindrance, unreached } from "../storage/loading.ts";
 
 export interface ContentRequest {
   readonly name: string;
@@ -91,6 +91,14 @@ export class ContentRequests {
     return this.unlessClosed<Admitted>((reply) => this.gateway.admission.admit(name, credentials, reply));
   }
 
+  /** Brings a document up to date for a request that has had to wait since it was admitted. */
+  catchUp(name: string): Promise<Hindrance | undefined> {
+    const { log } = this.gateway;
+    return this.unlessClosed<Hindrance | undefined>((reply) =>
+      log.catchUp(name, (isCurrent) => reply(isCurrent ? undefined : unreached(log))),
+    );
+  }
+
   /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
   async answer(request: ContentRequest): Promise<Answer> {
     try {
@@ -138,11 +146,14 @@ export class ContentRequests {
       return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
     }
     if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
+    const earlier = this.writes.get(name);
     const run = async (): Promise<Answer> => {
+      const hindrance = earlier && (await this.catchUp(name));
+      if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
       if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
       return await this.apply(request, changeTo(content, this.documents.read(name).encode()));
     };
-    const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
+    const turn = (earlier ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
     try {
       return await turn;
@@ -161,8 +172,8 @@ export class ContentRequests {
     const state = Buffer.from(base, "base64");
     const fault = this.gateway.editing.faultOfCopy(state);
     if (fault !== undefined) return answerOf(fault);
-    // The base may have been read on another instance, whose edits have not arrived here yet. They are stored along with
-    // the difference, which would otherwise stay invisible until they do.
+    // The base may have edits that the database has lost in a failover since. They are stored along with the difference, which
+    // would otherwise stay invisible.
     const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
     return this.apply(request, mergeUpdates([missing, changeTo(content, state)]));
   }

@@ -80,7 +80,7 @@ test("an edit of a card that a user has removed does not reach the card that too
   assert.deepEqual(await content.json("page"), { cards: [{ title: "book a flight", done: false }] });
 });
 
-test("what was read on one instance can be written on another, which does not have those edits yet", async (t) => {
+test("what was read can be written to a log that lacks those edits", async (t) => {
   const [one, other] = await Promise.all([start(t), start(t)]);
   await one.content.write("page", { text: "the password is hunter2 budget" });
   assert.equal(await other.put({ ...(await one.get()), content: { text: "the budget approved" } }), 200);

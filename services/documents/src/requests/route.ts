@@ -74,6 +74,8 @@ async function answerAllowed(
     admitted = await requests.admit(name, credentials);
     if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
   }
+  const hindrance = await requests.catchUp(name);
+  if (hindrance !== undefined) return refusalOf(hindrance);
   const body = method === "PUT" ? new TextDecoder().decode(update) : update;
   return requests.answer({ name, query, body, author: admitted.author });
 }

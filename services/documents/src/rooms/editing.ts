@@ -1,12 +1,12 @@
 /**
  * Reads and edits documents on behalf of client connections. Reads use this node's replica. Edits are checked, batched
- * and submitted to the log, and count as stored once a majority has them.
+ * and submitted to the log, and count as stored once they are committed.
  */
 
 import { checkCost, Doc, DocumentError, type Effect, effectOf, fitsInto, includes } from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
-import type { StoreCalls } from "../gateway/store-calls.ts";
+import type { DocumentLog } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { NextRun } from "./next-run.ts";
@@ -32,7 +32,7 @@ const SHORT_BYTES = 8 << 20;
  */
 const COPY_RATIO = 8;
 export const TOO_LARGE =
-  "the document would not fit into the memory of the server: split it, or give the nodes more memory";
+  "the document would not fit into the memory of the server, or into a row of its database: split it";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
@@ -58,7 +58,7 @@ export interface Submitted {
 export class Editing {
   readonly quota: Quota;
   private readonly documents: DocumentStore;
-  private readonly calls: StoreCalls;
+  private readonly log: DocumentLog;
   private readonly clock: Clock;
   /** Called for each outcome, for metrics. */
   private readonly count: (outcome: EditOutcome["type"]) => void;
@@ -67,16 +67,10 @@ export class Editing {
   private submittedMs = -Infinity;
   private readonly submission: NextRun;
 
-  constructor(
-    documents: DocumentStore,
-    calls: StoreCalls,
-    quota: Quota,
-    clock: Clock,
-    count: (outcome: EditOutcome["type"]) => void,
-  ) {
+  constructor(documents: DocumentStore, log: DocumentLog, clock: Clock, count: (outcome: EditOutcome["type"]) => void) {
     this.documents = documents;
-    this.calls = calls;
-    this.quota = quota;
+    this.log = log;
+    this.quota = log.quota;
     this.clock = clock;
     this.count = count;
     const schedule = { clock, atEnd: (run: () => void) => run() };
@@ -93,7 +87,7 @@ export class Editing {
 
   /** Whether any edit is still waiting for its outcome. */
   get isBusy(): boolean {
-    return this.gathered.length + this.calls.size > 0;
+    return this.gathered.length + this.log.size > 0;
   }
 
   /** Whether a document has everything in an update. */
@@ -111,7 +105,7 @@ export class Editing {
     if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
       return this.quota.exceeded ? { type: "full" } : undefined;
     }
-    return { type: "invalid", reason: "the edit is too large to be stored: see --documents-bytes" };
+    return { type: "invalid", reason: "the edit is too large to be stored: on a cluster, see --documents-bytes" };
   }
 
   /**
@@ -183,7 +177,7 @@ export class Editing {
   private execute(edits: Submitted[]): void {
     const command = { type: "edits", edits: edits.map(({ edit }) => edit) } as const;
     let bytes = bytesOf(edits);
-    this.calls.execute(command, (outcome) => {
+    this.log.execute(command, (outcome) => {
       this.quota.release(bytes);
       // Reset `bytes` so that the quota is released only once. This callback is called a second time if it throws.
       bytes = 0;

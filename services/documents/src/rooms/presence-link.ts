@@ -62,6 +62,15 @@ export type PresenceVocabulary = VocabularyOf<{
     | { readonly type: "gone"; readonly node: NodeId };
 }>;
 
+/** The other nodes that serve the same documents. */
+export interface Peers {
+  all(): readonly NodeId[];
+  /** Sends a message to some nodes; by default to all others. */
+  tell(message: PresenceMessage, to?: readonly NodeId[]): void;
+  /** Called with each message, and when a node has gone. The server sets it. */
+  onOutput: (output: PresenceVocabulary["Output"]) => void;
+}
+
 type Ctx = Context<PresenceVocabulary>;
 
 export class PresenceLink implements Process<PresenceVocabulary> {

@@ -15,12 +15,11 @@ const NOTHING = new Uint8Array(0);
 test("an edit is sent at once, and those that follow closely as one merged update for each client", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let now = 1000;
-  let nodes = 1;
   const room = new Room({
     name: "a",
     atEnd: (write) => write(),
     clock: { ...systemClock, now: () => now },
-    nodes: () => nodes,
+    nodes: () => 1,
   });
   const written: number[] = [];
   for (let client = 0; client < 5; client++) {
@@ -53,8 +52,8 @@ test("an edit is sent at once, and those that follow closely as one merged updat
   room.sendUpdate(type());
   assert.deepEqual(written.splice(0), Array(5).fill(1));
   for (let i = 0; i < 5; i++) room.sendUpdate(type());
-  now += 99;
-  t.mock.timers.tick(99);
+  now += 29;
+  t.mock.timers.tick(29);
   assert.deepEqual(written, []);
   now += 1;
   t.mock.timers.tick(1);
@@ -62,15 +61,6 @@ test("an edit is sent at once, and those that follow closely as one merged updat
   now += 100;
   room.sendUpdate(type());
   assert.deepEqual(written.splice(0), Array(5).fill(1));
-  // Add a second node. The room then assumes that the document has clients on that node too.
-  nodes = 2;
-  room.sendUpdate(type());
-  now += 199;
-  t.mock.timers.tick(199);
-  assert.deepEqual(written, []);
-  now += 1;
-  t.mock.timers.tick(1);
-  assert.deepEqual(written, Array(5).fill(1));
 });
 
 test("while 200 people type, a client gets five updates a second, and cursors with every second one", (t) => {

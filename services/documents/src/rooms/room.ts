@@ -57,6 +57,11 @@ const REFRESH_MS = 50;
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
 /**
+ * An edit ends that pause after this long, so that with its wait for the log it is held back for at most 50 ms. The exception is a
+ * `CROWD`, whose editors could not render so many batches.
+ */
+const EDIT_MS = 30;
+/**
  * The updates of a batch are merged into one, so that an editor renders once for each batch. A batch with more bytes
  * than this is sent as it is, because decoding and encoding a picture or a whole document would block the node.
  */
@@ -100,7 +105,8 @@ export class Room {
    */
   sendUpdate(update: Uint8Array): void {
     this.updates.push(update);
-    this.write.at(this.wroteMs + this.pauseMs);
+    const isCrowd = Math.max(this.sessions.size, this.presence.count) > CROWD;
+    this.write.at(this.wroteMs + Math.min(this.pauseMs, isCrowd ? Infinity : EDIT_MS));
   }
 
   /**

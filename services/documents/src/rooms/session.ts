@@ -260,7 +260,7 @@ export class Session implements Member {
   private onSyncStep1(stateVector: Uint8Array): void {
     if (stateVector.length > VECTOR_BYTES) throw new MalformedInput("the state vector is too long");
     const isEmpty = stateVector.length === 1 && stateVector[0] === 0;
-    const missing = isEmpty ? encodeCached(this.doc).update : this.doc.encode(stateVector);
+    const missing = isEmpty ? encodeCached(this.doc) : this.doc.encode(stateVector);
     this.options.onSyncStep2Sent(missing.length);
     const messages = [syncMessage(SYNC.step2, missing)];
     // A Hocuspocus client waits for our SyncStep1 after each of its own, not only after the first.

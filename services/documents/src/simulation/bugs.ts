@@ -39,7 +39,7 @@ export const BUGS: readonly PlantedBug[] = [
     ...SEARCH,
     inGateway({ editing }) {
       editing.refusalOf = (bytes) =>
-        bytes > editing["calls"].partBytes ? { type: "invalid", reason: "too large" } : undefined;
+        bytes > Number(Reflect.get(editing["log"], "partBytes")) ? { type: "invalid", reason: "too large" } : undefined;
     },
   },
   {
@@ -48,9 +48,9 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["durability"],
     ...SEARCH,
     inGateway(gateway) {
-      const [calls, { documents, randomId }] = [gateway["calls"], gateway["options"]];
-      const execute = calls.execute.bind(calls);
-      calls.execute = (command, reply) => {
+      const [log, { documents, randomId }] = [gateway.log, gateway["options"]];
+      const execute = log.execute.bind(log);
+      log.execute = (command, reply) => {
         if (command.type !== "restore") return execute(command, reply);
         const version = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
         const copy = restoring(new Doc({ client: 0 }), documents.readVersion(command.name, version), randomId());
@@ -108,7 +108,7 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["durability"],
     ...SEARCH,
     inGateway(gateway) {
-      gateway["calls"].catchUp = (reply) => reply(true);
+      gateway.log.catchUp = (_name, reply) => reply(true);
     },
   },
   {

@@ -5,6 +5,7 @@ import { type GatewayHost, type Link, type LinkHandler, rethrow } from "@quorate
 
 import type { Connection, Handshake } from "../gateway/connection.ts";
 import { DocumentGateway, type GatewayOptions } from "../gateway/gateway.ts";
+import { ClusterLog } from "../log/cluster-log.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
 import { type Down, LinkChannel, type Up } from "./link-channel.ts";
@@ -17,15 +18,18 @@ const FIRST_RANDOM_ID = 1000;
 export function simulatedGateway(
   { group, machine, clock, turn, random }: Host,
   { nodes }: { readonly nodes: readonly NodeId[] },
-  options: Pick<GatewayOptions, "authorize"> & Partial<GatewayOptions>,
+  options: Pick<GatewayOptions, "authorize"> & Partial<GatewayOptions> & { readonly partBytes?: number },
 ): DocumentGateway {
-  return new DocumentGateway({
-    group,
+  const common = {
     documents: machine,
     clock,
-    quotaBytes: Infinity,
-    rate: 500,
     randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
+    onError: rethrow,
+  };
+  return new DocumentGateway({
+    ...common,
+    log: options.log ?? new ClusterLog({ ...common, ...options, group, quotaBytes: Infinity }),
+    rate: 500,
     hookMs: 10_000,
     changeMs: 2000,
     changeCalls: 8,
@@ -35,7 +39,6 @@ export function simulatedGateway(
     // Nothing needs to reach other nodes, because the simulated clients have no awareness states.
     tell: () => {},
     onOutcome: () => {},
-    onError: rethrow,
     ...options,
   });
 }

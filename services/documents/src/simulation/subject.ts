@@ -12,7 +12,7 @@ import { DocumentsWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "documents",
-  version: 3,
+  version: 4,
   summary: "shared documents: edits, their order, acknowledgements, tokens and restores",
   engine: "raft",
   parameters: {

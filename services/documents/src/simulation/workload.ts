@@ -155,8 +155,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     return {
       onMessage: (up) => {
         if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
-        // No need to await: the call submits the command at once, and nothing depends on the answer.
-        else if (up.type === "keep") void gateway.administration.keep(NAME, "kept");
+        else if (up.type === "keep") gateway.log.execute({ type: "keep", name: NAME, label: "kept" }, () => {});
         else this.restore(host, gateway, up.choice);
       },
       onClose: () => handler.onClose(),

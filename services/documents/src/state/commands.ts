@@ -41,12 +41,10 @@ export interface Edit extends AnonymousEdit {
 }
 
 export type Load =
-  /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
+  /** The content of a document that the log does not have. It has no effect if another node's load came first. */
   | ({ readonly type: "row" } & Unloads)
   /** The application has no content for an unloaded document. */
-  | ({ readonly type: "nothing" } & Unloads)
-  /** What another instance of the application has stored. It is merged into the loaded document. */
-  | ({ readonly type: "refresh" } & Unloads);
+  | ({ readonly type: "nothing" } & Unloads);
 
 interface Unloads {
   /**
@@ -93,9 +91,7 @@ export type Overwrite =
 export type Awaitable =
   | Overwrite
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
-  | ({ readonly type: "restore" } & Restore)
-  /** Counts a document as changed, because its row has lost edits. */
-  | { readonly type: "resend"; readonly name: string };
+  | ({ readonly type: "restore" } & Restore);
 
 /** One part of a command that is too long for a single log entry. */
 export interface Part {
@@ -135,7 +131,7 @@ export type DocumentCommand =
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
 const unloads = { unloads: uint } as const;
-const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads], refresh: [3, unloads] }));
+const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads] }));
 
 /** An edit as earlier builds wrote it, before authors had contexts and documents could be unloaded. It is only read. */
 interface EarlierEdit extends AnonymousEdit {
@@ -154,11 +150,10 @@ const AWAITABLE = {
   deleteDamaged: [10, { name: text }],
   replace: [18, { name: text, restores: uint, update: bytes }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
-  resend: [20, { name: text }],
 } as const;
 
 /**
- * The tags are stored in logs, so never renumber them. Tags 4 and 15 are no longer supported: a member that finds
+ * The tags are stored in logs, so never renumber them. Tags 4, 15 and 20 are no longer supported: a member that finds
  * one in the log halts instead of applying the command.
  */
 const COMMANDS = {

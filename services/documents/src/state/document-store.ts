@@ -1,9 +1,9 @@
 /**
- * A cluster's documents as a replicated state machine. Its main commands are the updates of Yjs clients, which every
+ * The documents as a replicated state machine. Its main commands are the updates of Yjs clients, which every
  * node applies in the same order.
  *
  * Updates commute, so the replicas would converge without a log. The log is there for durability: an acknowledged edit
- * is on a majority of the disks. Applying an update twice has no effect, so a client that does not know whether an edit
+ * is on a majority of the disks, or in PostgreSQL. Applying an update twice has no effect, so a client that does not know whether an edit
  * was stored simply sends it again.
  */
 
@@ -37,6 +37,7 @@ import {
   resultCodec,
 } from "./commands.ts";
 import { Contents } from "./contents.ts";
+import type { WholeDocument } from "./document-format.ts";
 import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
@@ -48,8 +49,9 @@ import type { Version } from "./versions.ts";
 /** A command for one document. */
 type Change = Extract<DocumentCommand, { name: string }>;
 
-const DONE: EditResult = { type: "done", isWaiting: false };
+export const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
+export const REVOKED: EditResult = refused("revoked", "the access was revoked");
 const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
@@ -80,6 +82,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    */
   private readonly snapshots = new Set<DocumentRows>();
   private readonly keepsDeleted: boolean;
+  private readonly documentBytes: number;
   private contents: Contents;
   private opened: OpenDocuments;
   private partial = new PartialCommands();
@@ -90,8 +93,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    * Creates an empty store.
    * @param openBytes - Memory limit for all open documents together, which also limits the largest document.
    * @param keepsDeleted - Whether deleted content stays in documents, as Yjs snapshots require.
+   * @param documentBytes - Limit for the stored size of one document with its versions.
    */
-  constructor(openBytes: number = 2 ** 30, { keepsDeleted = false }: { keepsDeleted?: boolean } = {}) {
+  constructor(
+    openBytes: number = 2 ** 30,
+    { keepsDeleted = false, documentBytes = Infinity }: { keepsDeleted?: boolean; documentBytes?: number } = {},
+  ) {
+    this.documentBytes = documentBytes;
     this.keepsDeleted = keepsDeleted;
     this.contents = new Contents(keepsDeleted);
     this.opened = new OpenDocuments(openBytes, (document) => this.capture(document));
@@ -135,7 +143,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.opened.open(document);
   }
 
-  /** Whether the cluster has a document, perhaps as a deleted one. If not, the `load` hook is asked for it. */
+  /** Whether the log has a document, perhaps as a deleted one. If not, the `load` hook is asked for it. */
   isLoaded(name: string): boolean {
     return this.documents.get(name)?.isUnloaded === false;
   }
@@ -176,8 +184,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.opened.limit;
   }
 
-  /** Whether this node could still open the document after the update. @throws DocumentError if the update is invalid */
+  /** Whether this node could still store and open the document after the update. @throws DocumentError if the update is invalid */
   hasRoomFor(name: string, update: Uint8Array): boolean {
+    if ((this.documents.get(name)?.bytes ?? 0) + update.length > this.documentBytes) return false;
     const doc = this.read(name);
     const bytes = memoryOf(doc, this.documents.get(name)?.size ?? 0);
     return fitsInto(doc, update, this.opened.limit - bytes);
@@ -196,6 +205,39 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    */
   close(document: StoredDocument): void {
     this.opened.close(document);
+  }
+
+  /** Returns a copy of one document, for a log that keeps each document separately. */
+  whole(name: string): WholeDocument | undefined {
+    const [{ contents }, document] = [this, this.documents.get(name)];
+    if (document === undefined) return undefined;
+    const content = contents.read(document.store());
+    const versions = document.versions.map((version) => ({ ...version, delta: contents.read(version.content) }));
+    const { authors, restores } = document;
+    return { state: document.state(), content, versions, authors, restores, change: this.changes.pending.get(name) };
+  }
+
+  /** Adds the result of {@link whole} to a store that does not have that document. */
+  adopt({ state, content, versions, authors, restores, change }: WholeDocument): void {
+    const document = new StoredDocument(this.contents, state.name, { ...state, content });
+    for (const { delta, ...version } of versions)
+      document.addVersion({ ...version, content: this.contents.add(delta) });
+    document.authors = authors;
+    document.restores = restores;
+    this.documents.set(state.name, document);
+    this.count(document, 1);
+    if (change !== undefined) this.changes.set(change);
+  }
+
+  /** Removes every trace of a document from this store. It is no command, so the log still has the document. */
+  forget(name: string): void {
+    const document = this.documents.get(name);
+    if (document === undefined) return;
+    this.count(document, -1);
+    this.documents.delete(name);
+    this.opened.remove(document);
+    this.changes.confirm({ name, version: Infinity });
+    document.release();
   }
 
   /**
@@ -351,10 +393,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     if (command.type === "drop") return this.drop(command.name, timeMs);
     if (command.type === "replace") return this.replace(command, timeMs);
-    if (command.type === "resend") {
-      if (this.isLoaded(command.name)) this.changes.add(command.name, "", timeMs);
-      return DONE;
-    }
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -386,7 +424,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   /** Stores content from the `load` hook, unless another node's load or a further unload came first. */
   private load({ name, update }: Edit, { type, unloads }: Load, timeMs: number): EditResult {
-    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (type === "refresh")) return DONE;
+    if (unloads !== this.unloadsOf(name) || this.isLoaded(name)) return DONE;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.capture(document);
     if (type === "nothing") {
@@ -445,7 +483,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private edit(edit: Edit, timeMs: number): EditResult {
     const { name, schema, isFirst, update, author, load } = edit;
     if (load !== undefined) return this.load(edit, load, timeMs);
-    if (this.revocations.isRevoked(author, name)) return refused("revoked", "the access was revoked");
+    if (this.revocations.isRevoked(author, name)) return REVOKED;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (document.isUnloaded) return UNLOADED;
     if (schema < document.schema) {

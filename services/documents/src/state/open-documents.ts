@@ -46,6 +46,11 @@ export class OpenDocuments {
   close(document: StoredDocument): void {
     this.beforeClose(document);
     document.close();
+    this.remove(document);
+  }
+
+  /** Stops counting a document as open. */
+  remove(document: StoredDocument): void {
     this.bytes -= this.uses.get(document) ?? 0;
     this.uses.delete(document);
   }

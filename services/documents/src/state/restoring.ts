@@ -1,6 +1,6 @@
-/** Gives a document the content of an earlier version. */
+/** Gives a document the content of an earlier version, or of another document. */
 
-import { Doc, mergeUpdates, revert } from "@quorate/crdt/document";
+import { Doc, erasureOf, mergeUpdates, revert } from "@quorate/crdt/document";
 
 /**
  * Returns an update with the difference between a document and a version. It merges with concurrent edits like any other.
@@ -9,6 +9,13 @@ import { Doc, mergeUpdates, revert } from "@quorate/crdt/document";
  */
 export function restoring(doc: Doc, version: Doc, client: number): Uint8Array {
   return differenceOf(doc.encode(), client, (copy) => revert(copy, version));
+}
+
+/** Returns an update that deletes everything in a document, and inserts the content of `wanted` under the new id `client`. */
+export function replacing(doc: Doc, wanted: Doc, client: number): Uint8Array {
+  const erasure = erasureOf(doc);
+  const insertion = differenceOf(mergeUpdates([doc.encode(), erasure]), client, (copy) => revert(copy, wanted));
+  return mergeUpdates([erasure, insertion]);
 }
 
 /** Runs one transaction on the document that `state` encodes, and returns the update of that transaction. */

@@ -8,11 +8,14 @@
 export interface Author {
   /** The user's name, or "" if neither the `authenticate` hook nor a token has named one. */
   readonly user: string;
-  /** The cluster's total number of revocations at the time when the user was authenticated. */
+  /** The epoch of the last revocation at the time when the user was authenticated. */
   readonly epoch: number;
   /** The context for the `change` hook, as JSON. It may hold a token, so it must never be logged or shown. */
   readonly context?: string | undefined;
 }
+
+/** The epoch of an author whose edit no revocation can refuse. */
+export const IRREVOCABLE: number = Number.MAX_SAFE_INTEGER;
 
 /** The last revocation of a user or of a document. */
 export interface Revocation {
@@ -25,7 +28,7 @@ export interface Revocation {
 }
 
 export class Revocations {
-  /** Number of revocations. */
+  /** The epoch of the last revocation. */
   epoch = 0;
   private readonly last = { user: new Map<string, Revocation>(), document: new Map<string, Revocation>() };
 

@@ -10,6 +10,7 @@ import { type RowSink, type RowSource, unknownRow, type Values } from "@quorate/
 import {
   bool,
   bytes,
+  type Codec,
   list,
   MalformedInput,
   oneOf,
@@ -61,8 +62,8 @@ const UNLOADS = 31;
 /** Rows that are only read. Earlier builds wrote them, before changes had contexts and documents could be revoked. */
 const [EARLIER_CHANGE, EARLIER_REVOCATION] = [21, 23];
 
-const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
-const changeCodec = struct<PendingChange>({
+export const authorsCodec: Codec<readonly Authorship[]> = list(struct<Authorship>({ user: text, timeMs: uint }));
+export const changeCodec: Codec<PendingChange> = struct<PendingChange>({
   name: text,
   version: uint,
   users: list(struct<PendingUser>({ user: text, version: uint, context: option(text) })),
@@ -91,7 +92,7 @@ const contentCodec = struct<Content>({ ref: uint, length: uint });
  * Encodes the fields at the start of a document's row, which precede its content. `versionCodec` does the same for a
  * version's row.
  */
-const documentCodec = struct<Omit<DocumentState, "content">>({
+export const documentCodec: Codec<Omit<DocumentState, "content">> = struct<Omit<DocumentState, "content">>({
   name: text,
   schema: uint,
   edits: uint,

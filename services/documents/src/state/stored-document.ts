@@ -225,6 +225,14 @@ export class StoredDocument {
     this.doc = new Doc(this.contents.options);
   }
 
+  /** Frees all that the document holds. It must not be used afterwards. */
+  release(): void {
+    this.clear();
+    for (const version of this.versions) this.removeVersion(version);
+    this.dropBase();
+    this.resize(0);
+  }
+
   /** Replaces the document's damaged copy on disk by serializing the open document again. */
   rewrite(): void {
     this.contents.values.replace(this.content!.ref, this.pack());

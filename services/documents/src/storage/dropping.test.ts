@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { FakeClock } from "@quorate/service/conformance";
 
-import type { StoreCalls } from "../gateway/store-calls.ts";
+import type { DocumentLog } from "../log/log.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { Dropping } from "./dropping.ts";
@@ -29,7 +29,7 @@ function leaderWith(names: readonly string[], unloadMs = UNLOAD_MS) {
   const documents = { documents: loaded, mayDrop: (name: string) => !unsaved.has(name) } as unknown as DocumentStore;
   const rooms = { names: () => [...open], isOpen: (name: string) => open.has(name) } as unknown as Rooms;
   const options = { documents, clock, unloadMs, tell: (report: unknown) => void reports.push(report) };
-  const dropping = new Dropping(options, { execute } as unknown as StoreCalls, rooms);
+  const dropping = new Dropping(options, { execute } as unknown as DocumentLog, rooms);
   dropping.lead(true);
   return { clock, dropping, open, unsaved, dropped, reports, answers };
 }

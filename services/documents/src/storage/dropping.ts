@@ -7,7 +7,7 @@
 
 import type { Clock } from "@quorate/service";
 
-import type { StoreCalls } from "../gateway/store-calls.ts";
+import type { DocumentLog } from "../log/log.ts";
 import type { Rooms, RoomsOptions } from "../rooms/rooms.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 
@@ -29,17 +29,17 @@ export class Dropping {
   /** Stops the timer. */
   readonly close: () => void;
   private readonly options: DroppingOptions;
-  private readonly calls: StoreCalls;
+  private readonly log: DocumentLog;
   private readonly rooms: Rooms;
   /** When each loaded document was last known to be in use. Only the leader keeps track. */
   private usedMs = new Map<string, number>();
   private isLeading = false;
   private isDropping = false;
 
-  constructor(options: DroppingOptions, calls: StoreCalls, rooms: Rooms) {
+  constructor(options: DroppingOptions, log: DocumentLog, rooms: Rooms) {
     const { clock, unloadMs = 0 } = options;
     this.options = options;
-    this.calls = calls;
+    this.log = log;
     this.rooms = rooms;
     const sweepMs = Math.min(MOST_SWEEP_MS, Math.max(LEAST_SWEEP_MS, Math.ceil(unloadMs / REPORTS)));
     this.close = unloadMs > 0 ? clock.every(sweepMs, () => this.sweep()) : () => {};
@@ -80,6 +80,6 @@ export class Dropping {
     while (name !== undefined && !isIdle(name)) name = names.pop();
     this.isDropping = name !== undefined;
     if (name === undefined) return;
-    this.calls.execute({ type: "drop", name }, ({ type }) => this.dropNext(type === "done" ? names : []));
+    this.log.execute({ type: "drop", name }, ({ type }) => this.dropNext(type === "done" ? names : []));
   }
 }

@@ -3,11 +3,8 @@
  * may just as well be a file or an object in a bucket.
  */
 
-import { covers, Doc, DocumentError, idsOf, type Json, writeContent } from "@quorate/crdt/document";
+import { Doc, type Json, writeContent } from "@quorate/crdt/document";
 import { crc32c, utf8 } from "@quorate/kernel";
-
-import { copyOf } from "../hooks/readable.ts";
-import { encodeWhole, hasAllOf, idsIn } from "./known-ids.ts";
 
 /**
  * Returns the result of the `load` hook, or the argument of `replace`, as an update, or undefined if it has no content.
@@ -22,37 +19,9 @@ export function rowOf(content: unknown): Uint8Array | undefined {
   }
   const text = JSON.stringify(content);
   const bytes = utf8(text);
-  // Derive the client id from the JSON. Two instances that load the same template then produce the same update, so the
-  // template appears only once when their documents are merged.
+  // Derive the client id from the JSON, because a template is loaded again if its unedited document was unloaded, or was lost in a
+  // failover. A browser that still has the first copy then does not double it.
   const doc = new Doc({ client: crc32c(bytes) });
   writeContent(doc, JSON.parse(text) as Json);
   return doc.encode();
-}
-
-/**
- * Whether a result of the `load` hook lacks some of a document's edits, or is damaged.
- * @throws Error like {@link rowOf}.
- */
-export function isBehind(content: unknown, doc: Doc): boolean {
-  const [row, ids] = [rowOf(content), idsOf(doc)];
-  if (row === undefined) return ids.structs.size > 0;
-  try {
-    // JSON counts only if the document began as that template. Other JSON may be newer, and storing would overwrite it.
-    if (row !== content && !covers(ids, idsIn(row))) return false;
-    // A merged row need not name all that is deleted, such as text in a deleted paragraph. Only applying it tells.
-    return !covers(idsIn(row), ids) && !covers(idsOf(copyOf(row)), ids);
-  } catch (error) {
-    if (error instanceof DocumentError) return true;
-    throw error;
-  }
-}
-
-/** Returns an update with everything in a document's `update` and in its `row`. */
-export function merged(update: Uint8Array, row: Uint8Array): Uint8Array {
-  if (hasAllOf(update, row)) return update;
-  // Load the row first, and merge the update into it. An outdated update may still contain content that was deleted
-  // since, and this order keeps that content out of the row.
-  const doc = copyOf(row);
-  doc.apply(update);
-  return encodeWhole(doc);
 }

@@ -27,17 +27,6 @@ import { addToRuns, commonEnds, contentHash, liveItems, type Run, runsOf, sameRu
  * doc.root("body", SharedText).toString(); // ""
  */
 export function revert(doc: Doc, past: Doc): void {
-  revertRoots(doc, past, "all");
-}
-
-/** A root has a list of children, such as characters or paragraphs, and values under keys. */
-export type RootParts = "all" | "children" | "keys";
-
-/**
- * Reverts some parts of each root, with everything that is nested in them. Roots and keys are visited in sorted order,
- * so that the new items' ids do not depend on the order in which `past` has received its updates.
- */
-export function revertRoots(doc: Doc, past: Doc, parts: RootParts): void {
   doc.transact(() => {
     const types: Pair[] = [...new Set([...doc.rootNames(), ...past.rootNames()])].toSorted().map((name) => {
       return [doc.store.root(name), past.store.roots.get(name)];
@@ -46,11 +35,9 @@ export function revertRoots(doc: Doc, past: Doc, parts: RootParts): void {
     // can nest types arbitrarily deep.
     for (const [branch, former] of types) {
       const editor = (list: Sequence): ListEditor => new ListEditor(doc, past.store, list, types);
-      const skips = (part: RootParts): boolean => branch.isRoot && parts !== "all" && parts !== part;
-      if (!skips("children") && (branch.children ?? former?.children ?? null) !== null) {
+      if ((branch.children ?? former?.children ?? null) !== null) {
         editor(doc.store.children(branch)).revertChildren(former?.children);
       }
-      if (skips("keys")) continue;
       for (const key of [...new Set([...(branch.keys?.keys() ?? []), ...keysWithValues(former)])].toSorted()) {
         editor(doc.store.keyed(branch, key)).revertValue(former?.keys?.get(key));
       }

@@ -52,7 +52,7 @@ export function save(doc: Doc): Uint8Array {
  * const copy = load(saveUncompressed(doc), { client: 2 });
  */
 export function saveUncompressed(doc: Doc): Uint8Array {
-  return framed(doc, [], AS_UPDATE, doc.isWaiting ? encodeState(doc.store, null) : encodeCached(doc).update);
+  return framed(doc, [], AS_UPDATE, doc.isWaiting ? encodeState(doc.store, null) : encodeCached(doc));
 }
 
 function framed(doc: Doc, texts: readonly Branch[], format: number, structure: Uint8Array): Uint8Array {

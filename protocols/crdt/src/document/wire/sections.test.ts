@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
 
-import { Doc, encodeCached, idsOf, type Nested, SharedArray, SharedText } from "../index.ts";
+import { Doc, encodeCached, type Nested, SharedArray, SharedText } from "../index.ts";
 
 function normalized(update: Uint8Array): Uint8Array {
   const doc = new Doc({ client: 0, cleansUp: false });
@@ -11,7 +11,7 @@ function normalized(update: Uint8Array): Uint8Array {
   return doc.encode();
 }
 
-test("cached sections give the same document and ids as encoding anew, after any edits", () => {
+test("cached sections give the same document as encoding anew, after any edits", () => {
   const [random, server, filler] = [new Random(1), new Doc({ client: 0, cleansUp: false }), new Doc({ client: 9 })];
   for (let left = 10_000; left > 0; left--) filler.root("filler", SharedText).insert(0, "x");
   server.apply(filler.encode());
@@ -29,8 +29,7 @@ test("cached sections give the same document and ids as encoding anew, after any
     else if (text.length > 0 && random.chance(1, 2)) text.delete(random.below(text.length), 1);
     else text.insert(random.below(text.length + 1), "ab");
     for (const update of updates.slice(before)) server.apply(update);
-    const { update, ids } = encodeCached(server);
+    const update = encodeCached(server);
     assert.equal(Buffer.compare(normalized(update), server.encode()), 0);
-    assert.deepEqual(ids(), idsOf(server));
   }
 });

@@ -6,7 +6,6 @@
 import type { ClientLog } from "../core/client-log.ts";
 import type { Doc } from "../core/doc.ts";
 import type { Store } from "../core/store.ts";
-import { type Ids, idsOf } from "../sync/ids.ts";
 import { byIdDescending, deletedRangesOf, writeLog, writeRanges, written } from "./encode.ts";
 import { writeUint } from "./wire.ts";
 
@@ -15,9 +14,6 @@ interface Section extends Pick<ClientLog, "id" | "next" | "count" | "deleteStamp
   /** The client's encoded structs, and its part of the encoded delete set. */
   readonly structs: Uint8Array;
   readonly deletes: Uint8Array;
-  /** The same as ranges of clocks. `covers` skips a client whose ranges are the very same array in both states. */
-  readonly inserted: readonly number[];
-  readonly deleted: readonly number[];
 }
 
 /** A document with fewer items is encoded in about a millisecond, which is not worth a second copy in memory. */
@@ -26,21 +22,21 @@ const LEAST_ITEMS = 10_000;
 const sections = new WeakMap<ClientLog, Section>();
 
 /**
- * Returns the whole document as an update, and a function that lists its ids until the document changes. A large document
+ * Returns the whole document as an update. A large document
  * then holds a copy of the update for as long as it lives. Use this only for a document that changes through `apply`
  * alone, because local edits take shortcuts that leave no trace in a log.
  *
  * The update has the same effect as `doc.encode()`, but not always the same bytes. A tombstone keeps its neighbours here
  * after its parent was deleted, and whoever applies the update discards them.
  * @example
- * const { update, ids } = encodeCached(doc);
+ * const update = encodeCached(doc);
  */
-export function encodeCached(doc: Doc): { readonly update: Uint8Array; readonly ids: () => Ids } {
+export function encodeCached(doc: Doc): Uint8Array {
   const { store } = doc;
-  if (store.used < LEAST_ITEMS || doc.isWaiting) return { update: doc.encode(), ids: () => idsOf(doc) };
+  if (store.used < LEAST_ITEMS || doc.isWaiting) return doc.encode();
   const logs = store.logs.filter(({ next }) => next > 0).toSorted(byIdDescending);
   const all = logs.map((log) => sectionOf(store, log));
-  const deleting = all.filter(({ deleted }) => deleted.length > 0);
+  const deleting = all.filter(({ deletes }) => deletes.length > 0);
   const counts = [all, deleting].map(({ length }) => written((writer) => writeUint(writer, length)));
   const pieces = [counts[0]!, ...all.map((each) => each.structs), counts[1]!, ...deleting.map((each) => each.deletes)];
   const update = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
@@ -49,11 +45,7 @@ export function encodeCached(doc: Doc): { readonly update: Uint8Array; readonly 
     update.set(piece, filled);
     filled += piece.length;
   }
-  const ids = (): Ids => ({
-    structs: new Map(all.map(({ id, inserted }) => [id, inserted])),
-    deletes: new Map(deleting.map(({ id, deleted }) => [id, deleted])),
-  });
-  return { update, ids };
+  return update;
 }
 
 function sectionOf(store: Store, log: ClientLog): Section {
@@ -68,7 +60,7 @@ function sectionOf(store: Store, log: ClientLog): Section {
     if (deleted.length > 0) writeRanges(writer, id, deleted);
   });
   const [structs, deletes] = [bytes.subarray(0, structBytes), bytes.subarray(structBytes)];
-  const section = { id, next, count, deleteStamp, structs, deletes, inserted: [0, next], deleted };
+  const section = { id, next, count, deleteStamp, structs, deletes };
   sections.set(log, section);
   return section;
 }

@@ -1,24 +1,13 @@
 /** Bugs around hooks that the simulation must find. */
 
-import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";
-
 import type { DocumentGateway } from "../../gateway/gateway.ts";
-import { copyOf } from "../../hooks/readable.ts";
 import type { Edit } from "../../state/commands.ts";
 import type { DocumentStore } from "../../state/document-store.ts";
-import { restoring } from "../../state/restoring.ts";
 import type { PlantedBug } from "../bugs.ts";
-import { lettersOf } from "../notes.ts";
-import type { Instance } from "./instance.ts";
-
-export interface HooksBug extends PlantedBug {
-  /** Plants the bug in an instance that shares a table with others. */
-  readonly inInstance?: (instance: Instance) => void;
-}
 
 const SEARCH = { scenarios: ["swarm"], settings: { pauseMs: 100 } };
 
-export const BUGS: readonly HooksBug[] = [
+export const BUGS: readonly PlantedBug[] = [
   {
     name: "load-is-unconditional",
     sentence: "the state machine applies only the first load of a document",
@@ -46,9 +35,9 @@ export const BUGS: readonly HooksBug[] = [
     breaks: ["delivery"],
     ...SEARCH,
     inGateway(gateway) {
-      const calls = gateway.calls;
-      const execute = calls.execute.bind(calls);
-      calls.execute = (command, reply) => {
+      const log = gateway.log;
+      const execute = log.execute.bind(log);
+      log.execute = (command, reply) => {
         if (command.type !== "delivered") return execute(command, reply);
         const version = Number.MAX_SAFE_INTEGER;
         const receipts = command.receipts.map(({ name }) => ({ name, version }));
@@ -109,106 +98,6 @@ export const BUGS: readonly HooksBug[] = [
     inStore(store) {
       const context = undefined;
       alterEdits(store, (edit) => ({ ...edit, author: edit.author && { ...edit.author, context } }));
-    },
-  },
-  {
-    name: "replaces-under-random-ids",
-    sentence: "instances that replace a document by the same content insert it under the same ids",
-    breaks: ["row-once"],
-    ...SEARCH,
-    inInstance({ gateway, store }) {
-      gateway.administration["replaceBy"] = (name, wanted, reply) =>
-        gateway.administration["options"].loading.prepareLatest(name, undefined, (hindrance) => {
-          if (hindrance !== undefined) return reply({ type: "unavailable" });
-          const update = restoring(store.read(name), wanted, gateway["options"].randomId());
-          const command = { type: "replace", name, restores: store.documents.get(name)!.restores, update } as const;
-          gateway.administration["overwrite"](command, reply, () => reply({ type: "unavailable" }));
-        });
-    },
-  },
-  {
-    name: "replaces-without-reading",
-    sentence: "an instance reads the row before it replaces a document",
-    breaks: ["row-replaced", "row-last", "row-once"],
-    ...SEARCH,
-    inInstance({ gateway, store }) {
-      const loading = gateway.administration["options"].loading;
-      const prepareLatest = loading.prepareLatest.bind(loading);
-      loading.prepareLatest = (name, context, reply) =>
-        store.isLoaded(name) ? reply(undefined) : prepareLatest(name, context, reply);
-    },
-  },
-  {
-    name: "skips-equal-replacement",
-    sentence: "an instance replaces a document even if it already shows the new content",
-    breaks: ["row-once", "row-last", "row-replaced"],
-    ...SEARCH,
-    inInstance({ gateway: { administration }, store }) {
-      const overwrite = administration["overwrite"].bind(administration);
-      administration["overwrite"] = (command, reply, again) => {
-        if (command.type !== "replace") return overwrite(command, reply, again);
-        const copy = copyOf(store.read(command.name).encode());
-        const before = lettersOf(copy);
-        copy.apply(command.update);
-        overwrite(lettersOf(copy) === before ? { ...command, update: mergeUpdates([]) } : command, reply, again);
-      };
-    },
-  },
-  {
-    name: "answers-before-storing",
-    sentence: "a replacement or a deletion succeeds only when the application has stored it",
-    breaks: ["row-last", "row-once"],
-    ...SEARCH,
-    inInstance({ gateway }) {
-      gateway.feed.whenDelivered = (_name, reply) => reply(undefined);
-    },
-  },
-  {
-    name: "deletes-without-reading",
-    sentence: "an instance reads the row before it deletes a document",
-    breaks: ["row-last"],
-    ...SEARCH,
-    inInstance({ gateway: { administration }, store }) {
-      const beginDelete = administration.beginDelete.bind(administration);
-      administration.beginDelete = (name, reply) => {
-        if (!store.isLoaded(name)) return beginDelete(name, reply);
-        administration["overwrite"]({ type: "delete", name }, reply, () => beginDelete(name, reply));
-      };
-    },
-  },
-  {
-    name: "merged-row-counts-as-replaced",
-    sentence: "loading a row does not change it, whichever encoding it has",
-    breaks: ["row-keeps", "row-once", "row-last"],
-    ...SEARCH,
-    inInstance({ gateway, store }) {
-      alterEdits(store, (edit) => {
-        if (edit.load?.type !== "row") return edit;
-        const doc = new Doc({ client: 0 });
-        doc.apply(edit.update);
-        if (doc.encode().length === edit.update.length) return edit;
-        doc.apply(erasureOf(doc));
-        const again = restoring(doc, copyOf(edit.update), gateway["options"].randomId());
-        return { ...edit, update: mergeUpdates([doc.encode(), again]) };
-      });
-    },
-  },
-  {
-    name: "instance-drops-unstored-edits",
-    sentence: "an instance keeps a document until its edits are in the shared row",
-    breaks: ["row-keeps", "row-replaced", "row-last", "row-once"],
-    ...SEARCH,
-    inInstance({ store }) {
-      store.mayDrop = (name) => store.isLoaded(name);
-    },
-  },
-  {
-    name: "ignores-lost-commits",
-    sentence: "an instance stores a document again when its row has lost edits",
-    breaks: ["row-resent"],
-    ...SEARCH,
-    inInstance({ gateway }) {
-      gateway.admission["loading"]["resendIfLost"] = () => {};
     },
   },
 ];

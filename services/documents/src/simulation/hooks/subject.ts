@@ -4,12 +4,11 @@ import { serviceSubject, type Subject } from "@quorate/simulation";
 
 import { GUARANTEES, type Run } from "./application.ts";
 import { BUGS } from "./bugs.ts";
-import { TABLE_GUARANTEES } from "./shared-table.ts";
 import { HooksWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "document-hooks",
-  version: 5,
+  version: 6,
   summary: "hooks of documents: first content, delivery of changes, revocations",
   engine: "raft",
   parameters: {
@@ -21,13 +20,10 @@ export const subject: Subject = serviceSubject({
       swarm: [200, 400, 800],
     },
   },
-  guarantees: [...GUARANTEES, ...TABLE_GUARANTEES],
+  guarantees: GUARANTEES,
   marks: [
     { name: "delivered-again", text: "a change is delivered twice" },
     { name: "reloaded", text: "a dropped document is loaded again" },
-    { name: "replaced", text: "a document that instances share is replaced" },
-    { name: "overwritten", text: "a document that instances share is replaced or deleted in its turn" },
-    { name: "resent", text: "a row that has lost its commits is stored again" },
     { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,

@@ -1,34 +1,30 @@
 /**
  * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
  * application's hooks fail, and it bans users and locks documents. Delivered documents are dropped and loaded again.
- * Beside this cluster, instances without disks share a table (`shared-table.ts`).
  */
 
-import { type NodeId, Random } from "@quorate/kernel";
+import type { NodeId, Random } from "@quorate/kernel";
 import type { Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
 
 import type { DocumentGateway } from "../../gateway/gateway.ts";
 import { DocumentStore } from "../../state/document-store.ts";
+import type { PlantedBug } from "../bugs.ts";
 import type { Down, Up } from "../link-channel.ts";
 import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
 import { Application, type Host, type Request, type Revoke, type Run, textOf } from "./application.ts";
-import { BUGS, type HooksBug } from "./bugs.ts";
-import { SharedTable } from "./shared-table.ts";
+import { BUGS } from "./bugs.ts";
 import { Visitor } from "./visitor.ts";
 
 const VISITORS = 6;
 const USERS = 3;
 const CHANGE_MS = 200;
 const OUTAGE_MS = 3000;
-/** Number of actions on the shared table for each action on the cluster. */
-const TABLE_STEPS = 2;
 
 export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Down> {
   private readonly run: Run;
-  private readonly bug: HooksBug | undefined;
+  private readonly bug: PlantedBug | undefined;
   private readonly application: Application;
   private readonly visitors: Visitor[] = [];
-  private table: SharedTable | undefined;
   private clients = 0;
   /** Number of the newest document. */
   private newest = 0;
@@ -72,7 +68,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
         onMessage: (up) => {
           if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
           else if (up.type === "revoke" || up.type === "revokeDocument") this.revoke(gateway, up);
-          else if (up.type === "drop") gateway.calls.execute(up, () => {});
+          else if (up.type === "drop") gateway.log.execute(up, () => {});
         },
         onClose: () => handler.onClose(),
       };
@@ -93,10 +89,6 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     else if (choice < 11) this.recheck(node, choice === 8);
     else if (choice < 14) this.dropAndVisit(node, `page ${this.newest - random.below(3)}`);
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
-    this.table ??= new SharedTable(run, new Random(random.below(2 ** 30)), (instance) =>
-      this.bug?.inInstance?.(instance),
-    );
-    for (let left = TABLE_STEPS; left > 0; left--) this.table.operate();
   }
 
   /**
@@ -118,7 +110,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
         unlessLost(() => application.checkDelivered(name, machine.read(name)));
       }
     }
-    return this.table?.missing();
+    return undefined;
   }
 
   /**
@@ -170,7 +162,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       );
     // Let the visitors type now as well, so that edits are on their way when the revocation is applied.
     for (const visitor of affected()) visitor.type();
-    gateway.calls.execute(command, ({ type }) => {
+    gateway.log.execute(command, ({ type }) => {
       if (type !== "done") return;
       this.run.mark("revoked");
       if ("user" in command) application.revoked.add(command.user);

@@ -1,0 +1,91 @@
+/** The two places where `Documents` can keep its log: a node of a cluster, or a table in PostgreSQL. */
+
+import { checkTimeout, detached, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
+import type { DocumentServer, PostgresDocuments } from "@quorate/documents/server";
+import { documents as service } from "@quorate/documents/service";
+import { publicError } from "@quorate/host";
+import { checkOptionNames } from "@quorate/kernel";
+import { consoleLog } from "@quorate/net/log";
+import { isPool, serversAt } from "@quorate/postgres";
+import { resolveSettings } from "@quorate/server";
+
+import { Embedded } from "../node/embedded.ts";
+import { started } from "../open/lifetime.ts";
+import type { DocumentsOptions } from "./documents.ts";
+
+export type Host = Pick<Embedded, "isClosed" | "closedError" | "address" | "close">;
+
+export interface HostListener {
+  /** Called with the document server at the start, and again when a node's service restarts after a failure. */
+  readonly onServer: (server: DocumentServer) => void;
+  /** Called before the server stops, to let the application's calls finish for at most `timeoutMs`. */
+  readonly drain: (timeoutMs: number) => Promise<unknown>;
+  readonly afterStop: () => void;
+}
+
+/** The options and flags that would have no effect without a node. */
+const NODE_OPTIONS = ["dataDir", "name", "members", "listen", "secret", "tls", "onFatal"] as const;
+const NODE_FLAGS = ["documentsBytes", "documentsUnloadMs"];
+
+/** @throws as `Documents.start` does. */
+export async function startHost(options: DocumentsOptions, { onServer, ...listener }: HostListener): Promise<Host> {
+  const { database, dataDir, name = "n1", logger = consoleLog, signal } = options;
+  const { prepareWith, PostgresDocuments } = await import("@quorate/documents/server");
+  if (database === undefined) {
+    if (dataDir === undefined) {
+      throw new TypeError(
+        "documents need a place for their log: pass `database`, the address of a PostgreSQL database, or `dataDir`, a directory on a disk that lasts",
+      );
+    }
+    const node = new Embedded({ ...options, dataDir, name, services: ["documents"] });
+    await node.start({ ...listener, ownServices: { documents: prepareWith(options, onServer) } }, { signal });
+    return node;
+  }
+  let table: PostgresDocuments;
+  try {
+    const { values } = resolveSettings(service.settings, { flags: checkedFlags(options) });
+    table = detached(() => new PostgresDocuments(serversAt(database), values, options, logger));
+  } catch (error) {
+    throw publicError(error);
+  }
+  onServer(table.server);
+  const host = tableHost(table, listener);
+  await started(table.start(), { signal }, () => host.close(0));
+  return host;
+}
+
+/** Returns the flags of an instance with a `database`. @throws TypeError for an option that does not go with one. */
+function checkedFlags(options: DocumentsOptions): object {
+  const { database, flags = {}, timeoutMs } = options;
+  checkTimeout(timeoutMs);
+  if (typeof database !== "string" && !isPool(database)) {
+    throw new TypeError("`database` must be a postgres:// address, or a Pool of pg");
+  }
+  checkOptionNames(flags, Object.fromEntries(Object.keys(service.settings).map((flag) => [flag, true])), "flags");
+  const rival =
+    NODE_OPTIONS.find((each) => options[each] !== undefined) ?? NODE_FLAGS.find((each) => flags[each] !== undefined);
+  if (rival === undefined) return flags;
+  throw new TypeError(
+    `\`${rival}\` is for the members of a cluster, and has no effect with \`database\`: leave one of them out`,
+  );
+}
+
+function tableHost(table: PostgresDocuments, { drain, afterStop }: Omit<HostListener, "onServer">): Host {
+  let closing: Promise<void> | undefined;
+  const stop = async (timeoutMs: number): Promise<void> => {
+    const endMs = performance.now() + timeoutMs;
+    await drain(timeoutMs);
+    await table.close(Math.max(0, endMs - performance.now()));
+    afterStop();
+  };
+  return {
+    get isClosed() {
+      return closing !== undefined;
+    },
+    closedError: (outcome) => new QuorateError("closed", "the instance has stopped", outcome),
+    address() {
+      throw new RangeError("an instance with a `database` has no ports of its own");
+    },
+    close: (timeoutMs) => (closing ??= stop(Math.min(timeoutMs, LONGEST_TIMER_MS))),
+  };
+}

@@ -1,0 +1,137 @@
+/** The database of log/table.ts in memory. It follows the functions in log/postgres-tables.ts, and can fail over to a standby that lags. */
+
+import {
+  BACKLOG_NAMES,
+  type Entry,
+  INSTANCE_MS,
+  type News,
+  type Snapshot,
+  type TableAnswer,
+  type TableRequest,
+  type TableWrite,
+} from "../../log/table.ts";
+import type { Revocation } from "../../state/revocations.ts";
+
+/** What a standby gets. It is never changed in place. */
+interface Rows {
+  readonly position: number;
+  readonly trimmed: number;
+  readonly mark: number;
+  readonly markedMs: number;
+  readonly log: readonly Entry[];
+  /** All entries, including the trimmed ones, for the checker. */
+  readonly history: readonly Entry[];
+  readonly snapshots: ReadonlyMap<string, Snapshot & { readonly position: number }>;
+  readonly revocations: readonly Revocation[];
+}
+
+/** It is short, so that paused instances fall behind the trimming. */
+const TRIM_MS = 700;
+/** The answer to a write has no news if those have more entries than this. */
+const SHORT_ENTRIES = 3;
+const PAGE_DOCUMENTS = 2;
+
+export class MemoryTable {
+  era = "1";
+  rows: Rows = {
+    position: 0,
+    trimmed: 0,
+    mark: 0,
+    markedMs: 0,
+    log: [],
+    history: [],
+    snapshots: new Map(),
+    revocations: [],
+  };
+  standby: Rows = this.rows;
+  /** The time of each instance's last heartbeat, in the order in which they have joined. */
+  private readonly instances = new Map<string, number>();
+  private readonly onEntry: (entry: Entry) => void;
+
+  constructor(onEntry: (entry: Entry) => void) {
+    this.onEntry = onEntry;
+  }
+
+  failOver(): void {
+    this.era = `${Number(this.era) + 1}`;
+    this.rows = this.standby;
+    this.instances.clear();
+  }
+
+  exchange(request: TableRequest, timeMs: number): TableAnswer {
+    const { write, epoch } = request;
+    if (write === undefined) return { writtenAfter: undefined, news: this.news(request, timeMs) };
+    const isRevoked = this.rows.revocations.some((each) => each.epoch > epoch && write.unrevoked.includes(each.name));
+    const writtenAfter = this.isNear(request) && !isRevoked ? this.rows.position : undefined;
+    if (writtenAfter !== undefined) this.write(request, write, timeMs);
+    const news = this.news(request, timeMs);
+    return { writtenAfter, news: news.isReset || news.entries.length > SHORT_ENTRIES ? undefined : news };
+  }
+
+  isNear({ era, position }: TableRequest): boolean {
+    return era === this.era && position >= this.rows.trimmed && position <= this.rows.position;
+  }
+
+  private write(request: TableRequest, write: TableWrite, timeMs: number): void {
+    if (write.presence === "staying") this.heartbeat(request.instance, timeMs);
+    const { rows } = this;
+    const entries = write.commands.map((each, at) => ({ ...each, timeMs, position: rows.position + at + 1 }));
+    entries.forEach(this.onEntry);
+    const epoch = Math.max(1000 * timeMs, (rows.revocations.at(-1)?.epoch ?? 0) + 1);
+    const snapshots = new Map(rows.snapshots);
+    for (const each of write.snapshots) {
+      if (this.snapshotAt(each.name) < request.position)
+        snapshots.set(each.name, { ...each, position: request.position });
+    }
+    this.rows = {
+      ...rows,
+      position: rows.position + entries.length + write.revocations.length + write.snapshots.length,
+      log: [...rows.log, ...entries],
+      history: [...rows.history, ...entries],
+      snapshots,
+      revocations: [
+        ...rows.revocations,
+        ...write.revocations.map((each, at) => ({ ...each, timeMs, epoch: epoch + at })),
+      ],
+    };
+  }
+
+  private heartbeat(instance: string, timeMs: number): void {
+    const { rows, instances } = this;
+    instances.set(instance, timeMs);
+    for (const [each, seenMs] of instances) if (timeMs - seenMs > INSTANCE_MS) instances.delete(each);
+    if (timeMs - rows.markedMs < TRIM_MS) return;
+    const log = rows.log.filter(({ name, position }) => position > Math.min(rows.mark, this.snapshotAt(name)));
+    this.rows = { ...rows, log, trimmed: rows.mark, mark: rows.position, markedMs: timeMs };
+  }
+
+  private snapshotAt(name: string): number {
+    return this.rows.snapshots.get(name)?.position ?? 0;
+  }
+
+  private news(request: TableRequest, timeMs: number): News {
+    const [{ position, log, snapshots, revocations }, { backlogAfter }] = [this.rows, request];
+    const isReset = !this.isNear(request);
+    const backlog = (after: string): readonly string[] => {
+      const names = [...log, ...[...snapshots.values()].filter((each) => each.isUndelivered)].map(({ name }) => name);
+      return [...new Set(names.filter((name) => name > after))].toSorted().slice(0, BACKLOG_NAMES);
+    };
+    return {
+      era: this.era,
+      position,
+      timeMs,
+      isReset,
+      entries: isReset ? [] : log.filter((each) => each.position > request.position),
+      revocations: revocations.filter(({ epoch }) => isReset || epoch > request.epoch),
+      messages: [],
+      instances: [...this.instances.keys()],
+      documents: request.fetch
+        .slice(0, PAGE_DOCUMENTS)
+        .map((name) => ({
+          state: snapshots.get(name)?.state,
+          entries: log.filter((each) => each.name === name && each.position > this.snapshotAt(name)),
+        })),
+      backlog: backlogAfter === undefined ? undefined : backlog(backlogAfter),
+    };
+  }
+}

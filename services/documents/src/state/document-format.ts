@@ -1,0 +1,48 @@
+/** The format in which the table in PostgreSQL keeps the snapshot of one document. */
+
+import { bytes, crc32c, decode, decodes, encode, list, option, struct, text, uint } from "@quorate/kernel";
+
+import type { Authorship } from "./authors.ts";
+import type { PendingChange } from "./changes.ts";
+import { authorsCodec, changeCodec, documentCodec } from "./snapshot-format.ts";
+import type { DocumentState } from "./stored-document.ts";
+
+/** All that the store has of a document that is never unloaded, with bytes in place of references to a disk. */
+export interface WholeDocument {
+  readonly state: Omit<DocumentState, "content">;
+  readonly content: Uint8Array;
+  readonly versions: readonly { readonly timeMs: number; readonly label: string; readonly delta: Uint8Array }[];
+  readonly authors: readonly Authorship[];
+  readonly restores: number;
+  readonly change: PendingChange | undefined;
+}
+
+interface Packed {
+  /** It is undefined if all commands for this name were refused. */
+  readonly document: WholeDocument | undefined;
+  /** The version number of the document's last change. */
+  readonly lastChange: number;
+}
+
+const wholeCodec = struct<WholeDocument>({
+  state: documentCodec,
+  content: bytes,
+  versions: list(struct<WholeDocument["versions"][number]>({ timeMs: uint, label: text, delta: bytes })),
+  authors: authorsCodec,
+  restores: uint,
+  change: option(changeCodec),
+});
+const packedCodec = struct<Packed>({ document: option(wholeCodec), lastChange: uint });
+const checkedCodec = struct<{ readonly checksum: number; readonly body: Uint8Array }>({ checksum: uint, body: bytes });
+
+export function packDocument(packed: Packed): Uint8Array {
+  const body = encode(packedCodec, packed);
+  return encode(checkedCodec, { checksum: crc32c(body), body });
+}
+
+/** Returns undefined if the bytes are damaged. */
+export function unpackDocument(state: Uint8Array): Packed | undefined {
+  if (!decodes(checkedCodec, state)) return undefined;
+  const { checksum, body } = decode(checkedCodec, state);
+  return checksum === crc32c(body) ? decode(packedCodec, body) : undefined;
+}

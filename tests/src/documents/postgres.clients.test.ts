@@ -1,0 +1,217 @@
+/** Documents whose log is in a real PostgreSQL. They log in as an ordinary role that owns its database. */
+
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { after, before, test, type TestContext } from "node:test";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { TcpProxy } from "@quorate/testkit/proxy";
+import { until } from "@quorate/testkit/wait";
+import pg from "pg";
+import { Documents, postgresHooks } from "quorate/node";
+import { schemaStatements } from "quorate/schema";
+
+import { startInstance } from "./instance.fixture.ts";
+import { testOneLog } from "./one-log.fixture.ts";
+
+/** Killing a process loses no unsynced writes, and syncing all files after a crash takes long. */
+const QUICK = ["fsync=off"];
+const postgres = new PostgresServer();
+const pooler = new PgBouncer(postgres);
+let databases = 0;
+
+before(async () => {
+  await postgres.start(QUICK);
+  await pooler.start(2, ["server_login_retry = 0"]);
+});
+after(() => Promise.all([pooler.remove(), postgres.remove()]));
+
+async function newDatabase() {
+  const name = `test${++databases}`;
+  const database = await postgres.addDatabase(name);
+  const sql = (text: string) => postgres.sql(`SET search_path = quorate_documents, public; ${text}`, name);
+  const through = (host: string): string => database.replace(new URL(database).host, host);
+  /** Waits until snapshots have replaced all entries. It skips the time for which entries are kept for slow instances. */
+  const compacted = () =>
+    until(
+      "the log is empty",
+      async () => (await sql("UPDATE head SET marked = '2000-01-01'; SELECT count(*) FROM log")) === "0",
+      60_000,
+    );
+  const behindProxy = async (t: TestContext) => {
+    const proxy = await TcpProxy.open({ host: new URL(database).hostname, port: 5432 });
+    atEnd(t, () => proxy.close());
+    return { proxy, ...(await startInstance(t, { database: through(proxy.address) })) };
+  };
+  return { name, database, pooled: through(new URL(pooler.url).host), sql, through, compacted, behindProxy };
+}
+
+/** Returns a text that is long enough to get a snapshot at once. */
+const longText = (): string => randomBytes(40_000).toString("hex");
+
+testOneLog("PostgreSQL", async () => {
+  const { database } = await newDatabase();
+  return [{ database }, { database: new pg.Pool({ connectionString: database }) }];
+});
+
+testOneLog("PgBouncer", async () => {
+  const { pooled: database } = await newDatabase();
+  return [{ database }, { database }];
+});
+
+test("snapshots replace the log, and a deleted document's content leaves the tables", async (t) => {
+  const [{ database, sql, compacted }, text] = [await newDatabase(), longText()];
+  const first = await startInstance(t, { database });
+  await first.documents.content("ann").write("page", { text: "draft" }, { schema: 2 });
+  await first.documents.keep("page", "first");
+  first.documents.broadcast("page", "hello");
+  await first.documents.replace("page", { text });
+  await compacted();
+  assert.equal(await sql("SELECT count(*) FROM messages"), "0");
+  const { content, documents } = await startInstance(t, { database });
+  const [version] = (await content.versions("page"))!;
+  assert.deepEqual([version!.authors, await content.text("page", { version: version!.timeMs })], [["ann"], "draft"]);
+  assert.ok((await content.text("page")) === text);
+  await assert.rejects(content.write("page", { text: "old" }), /schema 2/);
+  await documents.delete("page");
+  await compacted();
+  assert.ok(Number(await sql("SELECT length(state) FROM snapshots")) < 500);
+});
+
+test("an instance with the change hook takes over from an older one without, and delivers all that has changed", async (t) => {
+  const { database, compacted } = await newDatabase();
+  const { content } = await startInstance(t, { database });
+  await content.write("compacted", { text: longText() });
+  await compacted();
+  await Promise.all(Array.from({ length: 200 }, (_, at) => content.write(`page ${at}`, { text: "short" })));
+  const delivered = new Set<string>();
+  await startInstance(t, { database, change: ({ document }) => delivered.add(document) });
+  await until(() => delivered.size === 201);
+});
+
+test("an instance that was cut off loses its cursors and its lead, and catches up although the log was trimmed", async (t) => {
+  const [{ database, compacted, behindProxy }, text] = [await newDatabase(), longText()];
+  const [far, near] = [await behindProxy(t), await startInstance(t, { database })];
+  const [ann, bob] = [await far.open("page"), await near.open("page")];
+  ann.provider.setAwarenessField("cursor", 0);
+  await until(() => bob.provider.awareness!.states.has(ann.doc.clientID));
+  far.proxy.cut();
+  await bob.type(text);
+  await compacted();
+  await until("the cursor has gone", () => !bob.provider.awareness!.states.has(ann.doc.clientID), 10_000);
+  far.proxy.repair("late");
+  await ann.shows(text);
+});
+
+test("an edit whose commit is not reported is not acknowledged, and is stored once", async (t) => {
+  const { database, behindProxy } = await newDatabase();
+  const [far, near] = [await behindProxy(t), await startInstance(t, { database })];
+  const [ann, bob] = [await far.open("page"), await near.open("page")];
+  const delayed = far.proxy.delayRequest('"commands":[["');
+  ann.text.insert(0, "once");
+  const deliver = await delayed;
+  assert.ok(ann.provider.hasUnsyncedChanges);
+  await bob.shows("once");
+  await deliver();
+  assert.equal(await near.content.text("page"), "once");
+});
+
+test("while the database is down, editors keep their edits, and the pool of the hooks does not end the process", async (t) => {
+  const { database, pooled, sql } = await newDatabase();
+  const pool = new pg.Pool({ connectionString: database });
+  atEnd(t, () => pool.end());
+  await pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea, words text)");
+  const hooks = postgresHooks(pool, { columns: { text: "words" } });
+  const [a, b] = [
+    await startInstance(t, { database, ...hooks }),
+    await startInstance(t, { database: pooled, ...hooks }),
+  ];
+  const [ann, bob] = [await a.open("page"), await b.open("page")];
+  await ann.type("before");
+  await postgres.kill();
+  ann.text.insert(6, " during");
+  await assert.rejects(a.documents.keep("page", "x", { timeoutMs: 500 }), {
+    code: "unavailable",
+    outcome: "never",
+    message: /database/,
+  });
+  assert.ok(ann.provider.hasUnsyncedChanges);
+  await postgres.start(QUICK);
+  await bob.shows("before during");
+  await until(async () => (await sql("SELECT words FROM documents")) === "before during");
+});
+
+test("after a failover that has lost commits, the instances agree, and open editors bring their edits back", async (t) => {
+  const primary = new PostgresServer();
+  atEnd(t, () => primary.remove());
+  await primary.start(QUICK);
+  const [url, standby] = [await primary.addDatabase("app"), await primary.addStandby()];
+  atEnd(t, () => standby.remove());
+  const proxy = await TcpProxy.open({ host: new URL(standby.url).hostname, port: 5432 });
+  atEnd(t, () => proxy.close());
+  const start = (host: string) =>
+    startInstance(t, { database: url.replace(/\/app$/, `,${host}/app`), load: () => ({ text: "Dear " }) });
+  const [a, b] = [await start(new URL(standby.url).host), await start(proxy.address)];
+  await a.content.write("closed", { text: "kept" });
+  await standby.stop();
+  await primary.configure("synchronous_standby_names", "");
+  await b.content.write("closed", { text: "lost" });
+  const editor = await b.open("open");
+  await editor.type("Bob");
+  proxy.cut();
+  await primary.kill();
+  await standby.start(QUICK);
+  await standby.sql("SELECT pg_promote()");
+  await until(async () => (await a.content.text("closed")) === "kept");
+  // The new log grows beyond the other instance's position before that returns, so the position does not reveal the loss.
+  await Promise.all(Array.from({ length: 20 }, (_, at) => a.content.write(`page ${at}`, { text: "new" })));
+  proxy.repair("late");
+  assert.equal(await until(() => b.content.text("closed")), "kept");
+  await until(async () => (await a.content.text("open")) === "Dear Bob");
+  await editor.shows("Dear Bob");
+});
+
+test("a running instance does not disturb a restore, and then serves what the dump has", async (t) => {
+  const { name, database, sql } = await newDatabase();
+  const { content, documents } = await startInstance(t, { database });
+  await content.write("page", { text: "dumped" });
+  postgres.run("pg_dump", "-Fc", "-f", "dump", name);
+  await content.write("page", { text: "later" });
+  await until(() => sql("DROP SCHEMA quorate_documents CASCADE; SELECT true"));
+  for (const section of ["pre-data", "data", "post-data"]) {
+    await assert.rejects(documents.users("page", { timeoutMs: 500 }), { code: "unavailable" });
+    postgres.run("pg_restore", "--exit-on-error", `--section=${section}`, "-d", name, "dump");
+  }
+  assert.equal(await until(() => content.text("page")), "dumped");
+});
+
+test("a damaged snapshot stops only its own document, which works again once its rows are removed", async (t) => {
+  const { database, sql } = await newDatabase();
+  const { content, warnings } = await startInstance(t, { database });
+  await sql("INSERT INTO snapshots VALUES ('page', 0, false, 'garbage')");
+  await Promise.all([
+    assert.rejects(content.text("page"), { code: "unavailable" }),
+    content.write("other", { text: "fine" }),
+  ]);
+  assert.match(warnings.join(), /page is damaged/);
+  await sql("DELETE FROM snapshots WHERE name = 'page'");
+  await content.write("page", { text: "new" });
+});
+
+test("a role without privileges is told the command, and then needs only one connection", async (t) => {
+  const { database: own, sql } = await newDatabase();
+  await sql("CREATE ROLE worker LOGIN PASSWORD 'secret' CONNECTION LIMIT 1");
+  const database = own.replace("app:", "worker:");
+  await assert.rejects(Documents.start({ database }), {
+    code: "refused",
+    message: /quorate schema documents .* --grant worker/,
+  });
+  await assert.rejects(Documents.start({ database: own.replace("secret", "wrong") }), { code: "refused" });
+  for (const grant of ["worker", "app"]) await sql(schemaStatements("documents", own, { grant }).join(";"));
+  const [limited, other] = [await startInstance(t, { database }), await startInstance(t, { database: own })];
+  const editor = await limited.open("page");
+  await other.content.write("page", { text: "polled" });
+  await editor.shows("polled");
+});
