@@ -36,14 +36,14 @@ interface Case {
 
 const CASES: Readonly<Record<string, Case>> = {
   few: { documents: 5 },
-  many: { documents: 51 },
-  cursors: { documents: 51, hasCursors: true },
-  pgbouncer: { documents: 51, isPooled: true },
-  export: { documents: 51, exports: true },
+  many: { documents: 21 },
+  cursors: { documents: 21, hasCursors: true },
+  pgbouncer: { documents: 21, isPooled: true },
+  export: { documents: 21, exports: true },
 };
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
 const BURSTS = Number(process.env["QUORATE_BENCH_BURSTS"] ?? 18);
-const content = writtenText(2, 70_000);
+const content = writtenText(2, 150_000);
 const cleanups: (() => unknown)[] = [];
 
 async function startProgram(file: string, args: readonly string[], ready: RegExp): Promise<number> {
