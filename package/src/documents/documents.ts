@@ -14,31 +14,15 @@ import {
   QuorateError,
 } from "@quorate/calls";
 import { DocumentContent } from "@quorate/documents/client";
-import { checkHooks, HOOK_NAMES, type Hooks } from "@quorate/documents/hooks";
+import { checkHooks, HOOK_NAMES } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 import { checkOptionNames, checkText, type OptionNames, refuseOptions } from "@quorate/kernel";
-import type { PostgresPool } from "@quorate/postgres";
 
-import { checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "../node/options.ts";
+import { checkNodeOptionNames, EMBEDDED_OPTIONS } from "../node/options.ts";
 import { Calls } from "../open/calls.ts";
 import { CALL_MS } from "../open/lifetime.ts";
-import { type Host, startHost } from "./hosts.ts";
+import { type DocumentsOptions, type Host, startHost } from "./hosts.ts";
 import { interceptUpgrades } from "./upgrades.ts";
-
-export interface DocumentsOptions<Context = unknown>
-  extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {
-  /**
-   * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings are used for
-   * two connections of our own. Any number of instances can share it, and need neither disks nor `members`.
-   */
-  readonly database?: string | PostgresPool | undefined;
-  /** In place of a `database`: the directory for this node's copy of the log, on a disk that lasts. */
-  readonly dataDir?: string | undefined;
-  /** This instance's name, which is one of `members`. Default `n1`. */
-  readonly name?: string | undefined;
-  /** Cancels `Documents.start` if it aborts before the node has started. Afterwards it has no effect. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, database: true, signal: true };
 /** The options of a call for which hooks may be called. */

@@ -1,17 +1,33 @@
 /** The two places where `Documents` can keep its log: a node of a cluster, or a table in PostgreSQL. */
 
 import { checkTimeout, detached, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
+import type { Hooks } from "@quorate/documents/hooks";
 import type { DocumentServer, PostgresDocuments } from "@quorate/documents/server";
 import { documents as service } from "@quorate/documents/service";
 import { publicError } from "@quorate/host";
 import { checkOptionNames } from "@quorate/kernel";
 import { consoleLog } from "@quorate/net/log";
-import { isPool, serversAt } from "@quorate/postgres";
+import { isPool, type PostgresPool, serversAt } from "@quorate/postgres";
 import { resolveSettings } from "@quorate/server";
 
 import { Embedded } from "../node/embedded.ts";
+import type { NodeOptions } from "../node/options.ts";
 import { started } from "../open/lifetime.ts";
-import type { DocumentsOptions } from "./documents.ts";
+
+export interface DocumentsOptions<Context = unknown>
+  extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {
+  /**
+   * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings are used for
+   * two connections of our own. Any number of instances can share it, and need neither disks nor `members`.
+   */
+  readonly database?: string | PostgresPool | undefined;
+  /** In place of a `database`: the directory for this node's copy of the log, on a disk that lasts. */
+  readonly dataDir?: string | undefined;
+  /** This instance's name, which is one of `members`. Default `n1`. */
+  readonly name?: string | undefined;
+  /** Cancels `Documents.start` if it aborts before the node has started. Afterwards it has no effect. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 export type Host = Pick<Embedded, "isClosed" | "closedError" | "address" | "close">;
 

@@ -12,7 +12,8 @@ export { type JsonMachine } from "../replicate/machine.ts";
 export { type NodeOptions } from "../node/options.ts";
 export { Node, type Replicated } from "../node/node.ts";
 export type { DocumentUser, UndeliveredChange } from "@quorate/documents/server";
-export { Documents, type DocumentsOptions } from "../documents/documents.ts";
+export { Documents } from "../documents/documents.ts";
+export type { DocumentsOptions } from "../documents/hosts.ts";
 export {
   type AuthenticateRequest,
   type DocumentChange,

@@ -14,7 +14,7 @@ import { Documents, type DocumentsOptions } from "quorate/node";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
-export interface Editor {
+interface Editor {
   readonly doc: Y.Doc;
   readonly text: Y.Text;
   readonly provider: HocuspocusProvider;

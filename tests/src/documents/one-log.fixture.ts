@@ -35,6 +35,18 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     }
   },
 
+  async "of two writes at once, one stays"(deploy) {
+    const [a, b] = await deploy();
+    for (let round = 0; round < 10; round++) {
+      await a.content.write("page", { text: "Price: 10" });
+      await Promise.all([
+        a.content.write("page", { text: "Price: 20" }),
+        b.content.write("page", { text: "Price: 30" }),
+      ]);
+      assert.match((await a.content.text("page"))!, /^Price: [23]0$/);
+    }
+  },
+
   async "a lower schema is still refused after a deployment"(deploy) {
     const [first] = await deploy();
     const editor = await first.open("page", { schema: 2 });

@@ -118,6 +118,19 @@ test("an edit whose commit is not reported is not acknowledged, and is stored on
   assert.equal(await near.content.text("page"), "once");
 });
 
+test("the database refuses an edit that a revocation has overtaken on its way", async (t) => {
+  const { database, behindProxy, sql } = await newDatabase();
+  const [far, near] = [await behindProxy(t), await startInstance(t, { database })];
+  const ann = await far.open("page");
+  const delayed = far.proxy.delayRequest('"commands":[["');
+  ann.text.insert(0, "late");
+  const deliver = await delayed;
+  ann.close();
+  await near.documents.revoke({ document: "page" });
+  await deliver();
+  assert.equal(await sql("SELECT count(*) FROM log"), "0");
+});
+
 test("while the database is down, editors keep their edits, and the pool of the hooks does not end the process", async (t) => {
   const { database, pooled, sql } = await newDatabase();
   const pool = new pg.Pool({ connectionString: database });

@@ -32,6 +32,7 @@ export interface PostgresHooksOptions {
 /** A `Pool` or a `Client` of `pg`. */
 interface Database {
   query(sql: string, values: unknown[]): Promise<{ rows: unknown[] }>;
+  listenerCount?(event: "error"): number;
   on?(event: "error", listener: () => void): unknown;
 }
 
@@ -74,7 +75,7 @@ export function postgresHooks(
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
     WHERE ${name} = $1 AND xmin::text = $${written.length + 2} RETURNING xmin::text`;
   // When PostgreSQL restarts, the connections that these hooks have left idle report errors. Without a listener, those end the process.
-  database.on?.("error", () => {});
+  if (database.listenerCount?.("error") === 0) database.on?.("error", () => {});
   /** The last write of each row that had nothing but the written version. A later version can overwrite it unread. */
   const writes = new Map<string, { readonly xmin: string; readonly version: number }>();
   /** Reads a row, but leaves out its content if it still has the given `xmin`. */

@@ -19,8 +19,9 @@ const { define, index } = statementsIn(SCHEMA);
 
 const TABLES = [
   `-- The last position in the log, and its time. Entries up to "trimmed" may have been deleted. "mark" was the position at "marked".
+-- There is one row. It is found through its index, because its old versions pile up while a long transaction such as a dump is open.
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.head (
-  one int PRIMARY KEY DEFAULT 1, position bigint NOT NULL, time_ms bigint NOT NULL,
+  position bigint PRIMARY KEY, time_ms bigint NOT NULL,
   trimmed bigint NOT NULL, mark bigint NOT NULL, marked timestamptz NOT NULL)`,
   `-- The recent edits and other commands. Names are in UTF-8, whatever encoding the database has.
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.log (
@@ -42,6 +43,7 @@ CREATE UNLOGGED TABLE IF NOT EXISTS ${SCHEMA}.instances (
 CREATE UNLOGGED TABLE IF NOT EXISTS ${SCHEMA}.messages (position bigint PRIMARY KEY, sender text NOT NULL, data bytea NOT NULL)`,
 ];
 
+const HEAD = "(SELECT * FROM head ORDER BY position DESC LIMIT 1) head";
 const ENTRY = "json_build_array(l.position, l.time_ms, encode(l.name, 'base64'), encode(l.command, 'base64'))";
 
 const FUNCTIONS = [
@@ -55,8 +57,8 @@ const FUNCTIONS = [
       IF 1000 * abs(date_part('epoch', now() - head_row.marked)) < ${TRIM_MS} THEN RETURN; END IF;
       DELETE FROM log l USING snapshots s
         WHERE s.position >= head_row.trimmed AND l.name = s.name AND l.position <= least(s.position, head_row.mark);
-      DELETE FROM messages WHERE position <= head_row.mark;
-      UPDATE head SET trimmed = mark, mark = position, marked = now() WHERE trimmed < position;
+      DELETE FROM messages WHERE position BETWEEN head_row.trimmed AND head_row.mark;
+      UPDATE head SET trimmed = mark, mark = position, marked = now() WHERE position = head_row.position AND trimmed < position;
     END`,
   ),
   define(
@@ -66,7 +68,7 @@ const FUNCTIONS = [
     BEGIN
       -- The lock lasts until the commit is visible, so readers never see a gap that is filled later.
       PERFORM pg_advisory_xact_lock(${WRITING});
-      SELECT * INTO h FROM head WHERE (request->>'position')::bigint BETWEEN trimmed AND position AND NOT EXISTS (
+      SELECT * INTO h FROM ${HEAD} WHERE (request->>'position')::bigint BETWEEN trimmed AND position AND NOT EXISTS (
         SELECT FROM revocations WHERE epoch > (request->>'epoch')::bigint AND w->'unrevoked' ? encode(name, 'hex'));
       IF NOT FOUND THEN RETURN NULL; END IF;
       ms := greatest(h.time_ms, floor(1000 * date_part('epoch', clock_timestamp())));
@@ -102,7 +104,7 @@ const FUNCTIONS = [
         DELETE FROM instances WHERE id = request->>'instance';
       END IF;
       IF last > h.position THEN
-        UPDATE head SET position = last, time_ms = ms;
+        UPDATE head SET position = last, time_ms = ms WHERE position = h.position;
         PERFORM pg_notify('${SCHEMA}', last::text);
       END IF;
       RETURN h.position;
@@ -117,7 +119,7 @@ const FUNCTIONS = [
       SELECT position, time_ms, known BETWEEN trimmed AND position
         AND (SELECT coalesce(sum(length(command) + length(name) + 30), 0) FROM log WHERE position > known)
           + (SELECT coalesce(sum(length(data)), 0) FROM messages WHERE position > known) <= most_bytes AS is_near
-        INTO h FROM head;
+        INTO h FROM ${HEAD};
       IF NOT FOUND THEN RETURN NULL; END IF;
       IF h.is_near IS NOT TRUE THEN
         IF request ? 'write' THEN RETURN NULL; END IF;
@@ -170,7 +172,8 @@ const FUNCTIONS = [
         END IF;
         known := NULL;
         IF NOT EXISTS (SELECT FROM head) THEN
-          INSERT INTO head VALUES (1, 0, 0, 0, 0, now()) ON CONFLICT DO NOTHING;
+          PERFORM pg_advisory_xact_lock(${WRITING});
+          INSERT INTO head SELECT 0, 0, 0, 0, now() WHERE NOT EXISTS (SELECT FROM head);
         END IF;
       END IF;
       IF NOT request ? 'write' THEN

@@ -41,7 +41,10 @@ export class TableBatch {
     const { command } = call;
     let result = (): DocumentResult => DONE;
     if (command.type === "edits") result = this.addEdits(command.edits, known);
-    else if (command.type === "revoke") this.revocations.push({ scope: "user", name: command.user });
+    else if (command.type === "write") {
+      const accepted = this.accept(command, known);
+      result = accepted === undefined ? () => REVOKED : this.append(command.name, accepted);
+    } else if (command.type === "revoke") this.revocations.push({ scope: "user", name: command.user });
     else if (command.type === "revokeDocument") this.revocations.push({ scope: "document", name: command.document });
     else if (command.type === "delivered") {
       for (const receipt of command.receipts) this.append(receipt.name, { ...command, receipts: [receipt] });
@@ -58,13 +61,11 @@ export class TableBatch {
   private addEdits(all: readonly Edit[], known: Revocations): () => DocumentResult {
     const byName = new Map<string, Edit[]>();
     const places = all.map((edit) => {
-      const { name, author } = edit;
-      if (known.isRevoked(author, name)) return undefined;
-      if (author !== undefined) this.unrevoked.add(author.user).add(name);
-      const edits = byName.get(name) ?? [];
-      byName.set(name, edits);
-      // An instance that fetches the document after a later revocation must still accept this edit.
-      return edits.push({ ...edit, author: author && { ...author, epoch: IRREVOCABLE } }) - 1;
+      const accepted = this.accept(edit, known);
+      if (accepted === undefined) return undefined;
+      const edits = byName.get(edit.name) ?? [];
+      byName.set(edit.name, edits);
+      return edits.push(accepted) - 1;
     });
     const entries = new Map(Array.from(byName, ([name, edits]) => [name, this.append(name, { type: "edits", edits })]));
     const resultOf = (place: number | undefined, at: number): EditResult => {
@@ -73,6 +74,16 @@ export class TableBatch {
       return result.type === "edits" ? result.results[place]! : result;
     };
     return () => ({ type: "edits", results: places.map(resultOf) });
+  }
+
+  /** Returns an edit as it goes into the log, or undefined if its author was revoked. */
+  private accept<T extends Edit>(edit: T, known: Revocations): T | undefined {
+    const { name, author } = edit;
+    if (author === undefined) return edit;
+    if (known.isRevoked(author, name)) return undefined;
+    this.unrevoked.add(author.user).add(name);
+    // An instance that fetches the document after a later revocation must still accept this edit.
+    return { ...edit, author: { ...author, epoch: IRREVOCABLE } };
   }
 
   private append(name: string, given: DocumentCommand): () => DocumentResult {

@@ -219,8 +219,9 @@ export class TableLog implements DocumentLog {
     // This is the only safe moment to forget documents, because no write waits for its entries.
     if (isHeartbeat) followed.sweep(this.isLeader, (name) => needed.has(name) || this.listener.isOpen(name));
     if (batch.calls.size === 0 && !isHeartbeat && nowMs < dueMs.messages) return undefined;
-    const snapshots =
-      isHeartbeat && this.isLeader && batch.bytes <= WRITE_BYTES ? followed.dueSnapshots(this.nowMs) : [];
+    let snapshots: TableWrite["snapshots"] = [];
+    if (isHeartbeat && this.isLeader && batch.bytes <= WRITE_BYTES)
+      this.guarded(() => (snapshots = followed.dueSnapshots(this.nowMs)));
     if (isHeartbeat) dueMs.heartbeat = clock.now() + (snapshots.length > 0 ? SNAPSHOT_MS : HEARTBEAT_MS);
     dueMs.messages = Infinity;
     this.batch = batch;
@@ -310,6 +311,8 @@ export class TableLog implements DocumentLog {
     if (isUnwritten) this.batch = undefined;
     this.isCutOff = this.mustRead = true;
     this.retryMs = this.options.clock.now() + RETRY_MS;
+    // A document that is too large to arrive in time must not make all further reads fail.
+    this.followed.wanted.clear();
     this.lead(false);
     this.failAll();
   }

@@ -17,6 +17,7 @@ import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
+import type { Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
@@ -134,8 +135,8 @@ export class ContentRequests {
   }
 
   /**
-   * Changes a document to match the given JSON, by storing the difference. Writes to one document run one at a time.
-   * Otherwise two of them could compute their differences from the same state, and insert the same text twice.
+   * Changes a document to match the given JSON, by storing the difference. If two writes compute their differences
+   * from the same state, the log refuses the second, which starts again. To keep that rare, those of this node take turns.
    */
   private async write(request: ContentRequest, text: string): Promise<Answer> {
     const { name } = request;
@@ -150,8 +151,7 @@ export class ContentRequests {
     const run = async (): Promise<Answer> => {
       const hindrance = earlier && (await this.catchUp(name));
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
-      if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
-      return await this.apply(request, changeTo(content, this.documents.read(name).encode()));
+      return await this.writeNow(request, content);
     };
     const turn = (earlier ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
@@ -160,6 +160,20 @@ export class ContentRequests {
     } finally {
       if (this.writes.get(name) === turn) this.writes.delete(name);
     }
+  }
+
+  private async writeNow(request: ContentRequest, content: Json): Promise<Answer> {
+    const [{ name }, { editing }] = [request, this.gateway];
+    while (this.waiting !== undefined) {
+      if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
+      const update = changeTo(content, this.documents.read(name).encode());
+      if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
+      const outcome = await new Promise<EditOutcome | undefined>((reply) =>
+        editing.write(editOf(request, update), reply),
+      );
+      if (outcome !== undefined) return answerOf(outcome);
+    }
+    return refusal("unavailable", STOPPING.reason);
   }
 
   /** Stores the difference between the state that the client has read and its JSON, as an edit made on that state. */
@@ -195,14 +209,17 @@ export class ContentRequests {
     return FORMS[form]!(documents.readVersion(name, version), root);
   }
 
-  private async apply({ name, query, author }: ContentRequest, update: Uint8Array): Promise<Answer> {
-    const { editing } = this.gateway;
+  private async apply(request: ContentRequest, update: Uint8Array): Promise<Answer> {
+    const [{ name }, { editing }] = [request, this.gateway];
     // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
-    const edit = { name, schema: Number(query.get("schema")), isFirst: true, update, author };
-    return answerOf(await new Promise<EditOutcome>((reply) => editing.store(edit, reply)));
+    return answerOf(await new Promise<EditOutcome>((reply) => editing.store(editOf(request, update), reply)));
   }
+}
+
+function editOf({ name, query, author }: ContentRequest, update: Uint8Array): Edit {
+  return { name, schema: Number(query.get("schema")), isFirst: true, update, author };
 }
 
 /** Returns the update that gives this content to the document that `state` encodes. */

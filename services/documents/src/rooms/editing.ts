@@ -6,7 +6,7 @@
 import { checkCost, Doc, DocumentError, type Effect, effectOf, fitsInto, includes } from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
-import type { DocumentLog } from "../log/log.ts";
+import { type DocumentLog, isRefused } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { NextRun } from "./next-run.ts";
@@ -122,6 +122,26 @@ export class Editing {
 
   store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
     this.storeAll([{ edit, onOutcome }]);
+  }
+
+  /**
+   * Stores an edit that has just been computed to give a document some content. The outcome is undefined if another such edit came
+   * first. The caller must then compute it again, because the two contents would mix.
+   */
+  write(edit: Edit, onOutcome: (outcome: EditOutcome | undefined) => void): void {
+    const finish = (outcome: EditOutcome): void => {
+      this.count(outcome.type);
+      onOutcome(outcome);
+    };
+    const refusal = this.refusalOf(edit.update.length) ?? this.faultOf(edit);
+    if (refusal !== undefined) return finish(refusal);
+    const restores = this.documents.documents.get(edit.name)?.restores ?? 0;
+    this.quota.reserve(edit.update.length);
+    this.log.execute({ type: "write", ...edit, restores }, (outcome) => {
+      this.quota.release(edit.update.length);
+      if (isRefused(outcome, "conflict")) onOutcome(undefined);
+      else finish(outcome.type === "done" && outcome.result.type !== "edits" ? outcomeOf(outcome.result) : UNKNOWN);
+    });
   }
 
   /**

@@ -5,7 +5,7 @@
 import { Doc, type Nested, SharedArray, SharedText } from "@quorate/crdt/document";
 
 export const NAME = "notes";
-export const ROOT = "paragraphs";
+const ROOT = "paragraphs";
 /** Id of the client that has created the paragraphs. */
 export const FIRST_CLIENT = 1;
 

@@ -58,7 +58,7 @@ interface Unloads {
 export interface Replace {
   readonly name: string;
   /**
-   * How often the document had been restored or replaced when `update` was computed. The command is refused if that has
+   * How often the document had been restored, replaced or written when `update` was computed. The command is refused if that has
    * happened again since.
    */
   readonly restores: number;
@@ -107,6 +107,8 @@ export type DocumentCommand =
   | ({ readonly type: "edit" } & AnonymousEdit)
   /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
+  /** Applies the edit that a write of JSON has computed, unless another write, a replacement or a restore came first. */
+  | ({ readonly type: "write" } & Omit<Edit, "load"> & Replace)
   /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
   /** Refuses all further edits of a document from its current sessions, until they have been authenticated again. */
@@ -167,6 +169,7 @@ const COMMANDS = {
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
+  write: [21, { ...edit, author, restores: uint }],
   drop: [16, { name: text }],
   awaited: [19, { command: union<Awaitable>(AWAITABLE), context: option(text) }],
 } as const;
@@ -204,7 +207,7 @@ const REFUSALS = [
   "schema",
   /** There is no document of that name, or no such version. */
   "notFound",
-  /** Another restore or replacement was applied after this command's update had been computed. */
+  /** Another restore, replacement or write was applied after this command's update had been computed. */
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",

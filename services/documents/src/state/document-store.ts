@@ -392,7 +392,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     if (command.type === "drop") return this.drop(command.name, timeMs);
-    if (command.type === "replace") return this.replace(command, timeMs);
+    if (command.type === "replace" || command.type === "write") return this.replace(command, timeMs);
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -468,13 +468,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Applies a replacement, unless another one or a restore has been applied since its update was computed. The update
+   * Applies a replacement or a write, unless another one or a restore has been applied since its update was computed. The update
    * would not delete what that one has inserted, so the document would get both contents.
    */
-  private replace({ name, restores, update }: Replace, timeMs: number): EditResult {
+  private replace(command: Replace & Partial<Edit>, timeMs: number): EditResult {
+    const { name, restores } = command;
     const { restores: present = 0, schema = 0 } = this.documents.get(name) ?? {};
     if (restores !== present) return refused("conflict", `${name} was replaced by another request meanwhile`);
-    const result = this.edit({ name, schema, isFirst: true, update }, timeMs);
+    const result = this.edit({ schema, isFirst: true, ...command }, timeMs);
     const document = this.documents.get(name);
     if (result.type === "done" && document !== undefined) document.restores++;
     return result;

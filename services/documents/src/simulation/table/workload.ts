@@ -14,11 +14,13 @@ import {
 } from "@quorate/simulation";
 
 import type { DocumentGateway } from "../../gateway/gateway.ts";
+import { copyOf } from "../../hooks/readable.ts";
 import { TableLog } from "../../log/table-log.ts";
 import type { Entry, Exchange } from "../../log/table.ts";
 import { commandCodec } from "../../state/commands.ts";
 import { DocumentStore } from "../../state/document-store.ts";
-import { differenceOf } from "../../state/restoring.ts";
+import { differenceOf, replacing } from "../../state/restoring.ts";
+import { rowOf } from "../../storage/rows.ts";
 import { simulatedGateway } from "../node.ts";
 import { letterOf } from "../notes.ts";
 import { BUGS, type TableBug } from "./bugs.ts";
@@ -155,7 +157,7 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
     else log.execute({ type: "revoke", user: `${this.user++}` }, () => {});
   }
 
-  /** Lets a user open a document, and type a letter a little later. */
+  /** Lets a user open a document, and write its title or type a letter a little later. */
   private edit(instance: Instance, name: string): void {
     const [{ host, store, log, gateway }, { run, table }] = [instance, this];
     const [{ era }, { position }] = [table, table.rows];
@@ -170,6 +172,12 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
         doc.root("text", SharedText).insert(0, letterOf(id)),
       );
       const edit = { name, update, schema: host.random.below(8) === 0 ? 0 : 1, isFirst: true, author: admitted.author };
+      if (host.random.chance(1, 4)) {
+        return gateway.editing.write(
+          { ...edit, update: replacing(store.read(name), copyOf(rowOf({ title: letterOf(id) })!), id) },
+          () => {},
+        );
+      }
       host.clock.after(host.random.below(300), () =>
         gateway.editing.store(edit, ({ type }) => {
           if (type !== "stored" || log["era"] !== table.era) return;
@@ -194,7 +202,7 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
     const title = this.model.apply(entry).read(name).root("title", SharedText).toString();
     if (title.length > 1) run.violated("one-content", `${name} has the titles ${title}`);
     const command = decode(commandCodec, entry.command);
-    for (const { author } of command.type === "edits" ? command.edits : []) {
+    for (const { author } of command.type === "edits" ? command.edits : command.type === "write" ? [command] : []) {
       if (table.rows.revocations.some((each) => each.name === author?.user))
         run.violated("revocation", `a revoked user has edited ${name}`);
     }
