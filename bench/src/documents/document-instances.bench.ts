@@ -43,7 +43,7 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
 const BURSTS = Number(process.env["QUORATE_BENCH_BURSTS"] ?? 18);
-const content = writtenText(2, 150_000);
+const content = writtenText(2, 41_000);
 const cleanups: (() => unknown)[] = [];
 
 async function startProgram(file: string, args: readonly string[], ready: RegExp): Promise<number> {

@@ -152,7 +152,10 @@ export function writtenText(people: number, edits: number): Content {
   const client = 0;
   doc.clientID = client;
   const text = doc.getText("text");
-  for (const { patches } of readTrace("", GENERATED).txns.slice(0, edits)) {
+  const { txns } = readTrace("", GENERATED);
+  for (let edit = 0; edit < edits; edit++) {
+    // A long text repeats the trace.
+    const { patches } = txns[edit % txns.length]!;
     for (const [at, deleted, inserted] of patches) {
       if (deleted > 0) text.delete(at, deleted);
       if (inserted !== "") text.insert(at, inserted);
