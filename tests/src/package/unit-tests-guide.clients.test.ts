@@ -76,6 +76,17 @@ test("fake timers work in node:test", async () => {
   for (const peer of ["node-20", "node"]) await installed.succeeds(`${peerFile(peer, "env/bin/node")} native.js`);
 });
 
+test("Sinon's fake timers, which also replace performance.now in node:perf_hooks, cost no holder its lock", async () => {
+  installed.write(
+    "sinon.js",
+    `${IMPORTS} import timers from "${TOOLS}/@sinonjs/fake-timers/src/fake-timers-src.js";
+    let clock;
+    const fake = () => (clock = timers.install()), advance = (ms) => clock.tickAsync(ms), test = (_, run) => run();
+    await ${CLOCKS}`,
+  );
+  await installed.succeeds("node sinon.js");
+});
+
 test("a client in memory that is not closed keeps no process alive", async () => {
   installed.write(
     "open.js",
