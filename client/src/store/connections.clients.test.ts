@@ -13,7 +13,16 @@ import pg from "pg";
 
 import { connect } from "../index.ts";
 import { RecordingLogger } from "../suites/logger.fixture.ts";
-import { behindProxy, hold, isFree, session, sharedPostgres, untilWaiting, withHost } from "./postgres.fixture.ts";
+import {
+  behindProxy,
+  fence,
+  hold,
+  isFree,
+  session,
+  sharedPostgres,
+  untilWaiting,
+  withHost,
+} from "./postgres.fixture.ts";
 import { hexOf } from "./store.ts";
 
 const start = sharedPostgres();
@@ -211,18 +220,37 @@ test("a login may take longer than one attempt of a call", async (t) => {
   await Promise.all([locker.lock("job", () => {}, LONG), reader.get("a")]);
 });
 
-test("when the server accepts no more connections, a loop of reads costs its client no lock", async (t) => {
-  const { client, name, sql } = await start(t);
-  await sql(`ALTER DATABASE ${name} CONNECTION LIMIT 1`);
-  const q = client();
-  await q.lock(
-    "job",
-    async (lock) => {
-      for (const afterTtl = AbortSignal.timeout(7000); !afterTtl.aborted;) await q.get("a");
-      await lock.put("still", "held");
-    },
-    { ttlMs: 6000 },
-  );
+for (const [state, setting] of [
+  ["is full", "CONNECTION LIMIT 0"],
+  ["refuses logins", "ALLOW_CONNECTIONS false"],
+]) {
+  test(`when the server ${state}, neither a loop of reads nor a failed write costs the client its lock`, async (t) => {
+    const { address, name, server } = await start(t);
+    const [{ client, proxy }, db] = [await behindProxy(t, address), await session(t, address)];
+    const q = client();
+    const lock = await hold(t, q, "job", { ttlMs: 6000 });
+    await q.get("a");
+    await server.sql(`ALTER DATABASE ${name} ${setting}`);
+    for (const afterTtl = AbortSignal.timeout(7000); !afterTtl.aborted;) await q.get("a");
+    await lock.put("still", "held");
+    proxy.loseReplies("'commit'");
+    await assert.rejects(q.put("a", "1"), { outcome: "unknown" });
+    await q.lock("other", () => fence(db, lock));
+    await lock.release();
+  });
+}
+
+test("a large batch of cancelled calls leaves its queue in several requests", async (t) => {
+  const q = (await start(t)).client();
+  await hold(t, q, "job", LONG);
+  const batch = Array.from({ length: 2500 }, () => new AbortController());
+  const calls = batch.map(({ signal }) => assert.rejects(q.lock("job", () => {}, { ttlMs: LONG.ttlMs, signal })));
+  await untilWaiting(q, "job", batch.length);
+  const queries = t.mock.method(pg.Client.prototype, "query");
+  for (const call of batch) call.abort();
+  await Promise.all([...calls, untilWaiting(q, "job", 0)]);
+  const lists = JSON.stringify(queries.mock.calls.map((call) => call.arguments)).match(/leave[^\]]*/g)!;
+  assert.equal(Math.max(...lists.map((list) => list.split(",").length)), 1000);
 });
 
 test("a watch finds its change behind more changes of other keys than the store lists", async (t) => {

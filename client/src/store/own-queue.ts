@@ -54,12 +54,16 @@ export class OwnQueue {
     this.dueAt = 0;
   }
 
-  /** Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another. */
-  request(): QueueRequest {
-    this.dueAt = Infinity;
+  /**
+   * Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another.
+   * @param mostLeaves - How many entries it may remove. The queue stays due if there are more.
+   */
+  request(mostLeaves: number): QueueRequest {
+    this.dueAt = this.leaves.size > mostLeaves ? 0 : Infinity;
+    const leave = [...this.leaves.keys()].slice(0, mostLeaves);
     const [first] = this.waiting.values();
     const join = this.joins.map(({ entry }) => entry);
-    return { name: this.name, leave: [...this.leaves.keys()], cancel: [...this.cancels], join, waiter: first?.token };
+    return { name: this.name, leave, cancel: [...this.cancels], join, waiter: first?.token };
   }
 
   onAnswer(request: QueueRequest, answer: QueueAnswer, askedAt: number, hasHints: boolean): void {

@@ -1,7 +1,7 @@
 /**
  * Keeps a client's locks and leases in step with its store.
  *
- * One `sync` request is under way at a time. It carries all joins and releases that have come up since the last one, so concurrent
+ * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so concurrent
  * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
  * renews all leases and asks about all waiting entries. Hints only bring a request forward, so a lost hint costs time and nothing else.
  */
@@ -38,6 +38,8 @@ const HEARTBEAT_MS = 10_000 / RENEWALS;
 const SWEEP_MS = 60_000;
 /** One request serves at most this many queues, so that it stays short. */
 const MOST_QUEUES = 200;
+/** The queues of one request share this many releases, so that cancelling a large batch cannot make the renewals time out. */
+const MOST_LEAVES = 1000;
 /** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
 const ATTEMPT_MS = { least: 1000, most: 20_000 };
 
@@ -231,7 +233,8 @@ export class Sync {
     if (sweeps) due.sweep = now + SWEEP_MS;
     const queues = [...this.queues.values()].filter(({ dueAt }) => dueAt <= now).slice(0, MOST_QUEUES);
     const renew = isHeartbeat ? [...this.kept].filter(([, { validity }]) => validity.isCertain).map(([id]) => id) : [];
-    return { queues: queues.map((queue) => queue.request()), renew, sweeps, isWatching: this.watches.isWaiting };
+    const requests = queues.map((queue) => queue.request(Math.floor(MOST_LEAVES / queues.length)));
+    return { queues: requests, renew, sweeps, isWatching: this.watches.isWaiting };
   }
 
   private async exchange(request: SyncRequest): Promise<void> {

@@ -35,20 +35,25 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   readonly limit?: Limit | undefined;
   /** Replaces the database's timeout. */
   readonly timeoutMs?: number;
-  /** An urgent query never waits behind others, and tries each server only once. Send one at a time, because each takes a connection. */
+  /**
+   * Urgent queries, such as renewals, have a dedicated connection, which other queries neither use nor close. They try each server only
+   * once. Send one at a time.
+   */
   readonly isUrgent?: boolean;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
 }
 
-/** An attempt that has found no idle connection. */
-interface Waiter {
+/** The connections to one server, either for urgent queries or for the others. A connection never changes its pool. */
+interface Pool {
   readonly endpoint: string;
   readonly isUrgent: boolean;
-  /** While its own login is under way, it takes only a new connection. Otherwise quick queries would start logins faster than those end. */
-  isLoggingIn: boolean;
-  /** Ends the wait. Without a connection, the attempt fails. */
-  readonly end: (connection?: Connection) => void;
+  /** The unused connections, with the timers that close them. The last one is used first, so that the others can time out. */
+  readonly idle: Map<Connection, NodeJS.Timeout>;
+  /** The attempts that wait for a login. Each function ends its wait, and the attempt fails if it gets no connection. */
+  readonly waiters: Set<(connection?: Connection) => void>;
+  /** Whether a login is under way that may outlast its attempt. Only one may, so that hanging logins do not pile up. */
+  hasLongLogin: boolean;
 }
 
 const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
@@ -74,13 +79,7 @@ export class Database {
   private readonly failover: Failover;
   private readonly turns = new Turns(CONNECTIONS);
   private readonly connections = new Set<Connection>();
-  /** The unused connections, with the timers that close them. The last one is used first, so that the others can time out. */
-  private readonly idle = new Map<Connection, NodeJS.Timeout>();
-  private readonly waiters = new Set<Waiter>();
-  /** The endpoints with a login under way that may outlast its attempt. There is one for each, so that hanging logins do not pile up. */
-  private readonly longLogins = new Set<string>();
-  /** How many connections are running a query. */
-  private busy = 0;
+  private readonly pools: Pool[] = [];
   /** Whether a query has succeeded. Tables that are missing after that may be in the middle of a restore, which creating them would break. */
   private hasSeenTables = false;
   private listener: Connection | undefined;
@@ -96,6 +95,10 @@ export class Database {
     this.tables = tables;
     this.timeoutMs = timeoutMs;
     this.failover = new Failover(servers.map(({ endpoint }) => endpoint));
+    for (const { endpoint } of servers) {
+      for (const isUrgent of [false, true])
+        this.pools.push({ endpoint, isUrgent, idle: new Map(), waiters: new Set(), hasLongLogin: false });
+    }
   }
 
   /**
@@ -113,9 +116,10 @@ export class Database {
     };
     const attempt = async (endpoint: string): Promise<string | undefined> => {
       attempts++;
+      const pool = this.pools.find((each) => each.endpoint === endpoint && each.isUrgent === isUrgent)!;
       let connection: Connection | undefined;
       try {
-        const taken = (connection = this.takeIdle(endpoint) ?? (await this.acquire(endpoint, waitOf(true), isUrgent)));
+        const taken = (connection = takeIdle(pool) ?? (await this.acquire(pool, waitOf(true))));
         const send = (): Promise<string | undefined> =>
           this.send(taken, statements, waitOf(effect !== "once"), options);
         const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
@@ -128,7 +132,7 @@ export class Database {
         throw isUrgent ? new NodeFailure(error.type, error.message, { stays: error.stays, isFinal: true }) : error;
       } finally {
         if (limit !== undefined) limit.failure = this.failure;
-        if (connection !== undefined) this.giveBack(connection);
+        if (connection !== undefined) addIdle(pool, connection);
       }
     };
     if (!isUrgent && !(await this.turns.begin({ timeoutMs, isBackground }))) {
@@ -170,75 +174,45 @@ export class Database {
   /** Closes all connections, so that pending queries fail. */
   close(): void {
     this.failover.close();
-    for (const { end } of this.waiters) end();
+    for (const { waiters } of this.pools) for (const end of waiters) end();
     for (const connection of this.connections) connection.close();
-  }
-
-  private takeIdle(endpoint: string): Connection | undefined {
-    const connection = [...this.idle.keys()].findLast(({ server }) => server.endpoint === endpoint);
-    if (connection !== undefined) this.removeIdle(connection);
-    return connection;
   }
 
   /**
    * Starts a login, and waits for a connection. A slow login cannot be told from one that hangs, so the attempt gives up at its
    * timeout, but the login goes on and serves a later attempt.
    */
-  private acquire(endpoint: string, wait: Wait, isUrgent: boolean): Promise<Connection> {
+  private acquire(pool: Pool, wait: Wait): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      let failure: unknown = loginFailure(endpoint, `no login within ${Math.round(wait.timeoutMs)} ms`);
+      let failure: unknown = loginFailure(pool.endpoint, `no login within ${Math.round(wait.timeoutMs)} ms`);
       const end = (connection?: Connection): void => {
         clearTimeout(timer);
-        this.waiters.delete(waiter);
+        pool.waiters.delete(end);
         if (connection === undefined) reject(failure);
         else resolve(connection);
       };
       const timer = startTimer(wait.timeoutMs, end);
       if (wait.isBackground) timer?.unref();
-      const waiter = { endpoint, isUrgent, isLoggingIn: true, end };
-      this.waiters.add(waiter);
-      this.logIn(endpoint, wait.timeoutMs).then(
+      pool.waiters.add(end);
+      this.logIn(pool, wait.timeoutMs).then(
         (connection) => {
-          waiter.isLoggingIn = false;
-          return this.giveBack(connection, true);
+          const [taker] = pool.waiters.has(end) ? [end] : pool.waiters;
+          return taker === undefined ? addIdle(pool, connection) : taker(connection);
         },
         (error: unknown) => {
-          if (!this.waiters.has(waiter)) return;
-          waiter.isLoggingIn = false;
           failure = error;
-          const isFull = error instanceof NodeFailure && error.stays;
-          const idle = isFull ? this.takeIdle(endpoint) : undefined;
-          // If the server is full, an urgent query waits for a busy connection, because a loop of other queries never leaves one idle.
-          if (idle !== undefined || !(isFull && isUrgent && this.busy > 0)) end(idle);
+          // If the server is full, a connection that has become idle meanwhile can still serve the attempt.
+          if (pool.waiters.has(end)) end(error instanceof NodeFailure && error.stays ? takeIdle(pool) : undefined);
         },
       );
     });
   }
 
-  private async logIn(endpoint: string, timeoutMs: number): Promise<Connection> {
-    if (this.longLogins.has(endpoint)) return this.open(endpoint, { timeoutMs, isBackground: true });
-    this.longLogins.add(endpoint);
-    try {
-      return await this.open(endpoint, { timeoutMs: Math.max(timeoutMs, LOGIN_MS), isBackground: true });
-    } finally {
-      this.longLogins.delete(endpoint);
-    }
-  }
-
-  /** Passes a connection to the urgent waiter or else to the oldest, or keeps it for later. */
-  private giveBack(connection: Connection, isNew: boolean = false): void {
-    if (connection.isClosed) return;
-    const takers = [...this.waiters].filter(
-      ({ endpoint, isLoggingIn }) => endpoint === connection.server.endpoint && (isNew || !isLoggingIn),
-    );
-    const taker = takers.find(({ isUrgent }) => isUrgent) ?? takers[0];
-    if (taker === undefined) this.idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
-    else taker.end(connection);
-  }
-
-  private removeIdle(connection: Connection): void {
-    clearTimeout(this.idle.get(connection));
-    this.idle.delete(connection);
+  private async logIn(pool: Pool, timeoutMs: number): Promise<Connection> {
+    if (pool.hasLongLogin) return this.open(pool.endpoint, { timeoutMs, isBackground: true });
+    pool.hasLongLogin = true;
+    const wait = { timeoutMs: Math.max(timeoutMs, LOGIN_MS), isBackground: true };
+    return this.open(pool.endpoint, wait).finally(() => (pool.hasLongLogin = false));
   }
 
   private async open(endpoint: string, wait: Wait, onClose?: () => void): Promise<Connection> {
@@ -251,7 +225,7 @@ export class Database {
         this.servers.find((server) => server.endpoint === endpoint)!,
         () => {
           this.connections.delete(connection!);
-          this.removeIdle(connection!);
+          for (const pool of this.pools) removeIdle(pool, connection!);
           onClose?.();
         },
       );
@@ -268,14 +242,13 @@ export class Database {
     connection: Connection,
     statements: string,
     wait: Wait,
-    { onSend }: QueryOptions,
+    { onSend, isUrgent = false }: QueryOptions,
   ): Promise<string | undefined> {
     const { endpoint } = connection.server;
     const run = (): Promise<string | undefined> => {
       onSend?.();
       return connection.query(`${BEGIN}; ${statements}`, wait);
     };
-    this.busy++;
     try {
       return await run().catch(async (error: unknown) => {
         if (this.hasSeenTables || !MISSING.has(sqlStateOf(error))) throw error;
@@ -298,11 +271,10 @@ export class Database {
       const failure = queryFailure(endpoint, error);
       if (failure instanceof NodeFailure && !failure.stays) {
         // After a failover, the other connections lead to the wrong server too.
-        for (const each of [connection, this.listener, ...this.idle.keys()]) each?.close();
+        const idle = this.pools.filter((pool) => isUrgent || !pool.isUrgent).flatMap((pool) => [...pool.idle.keys()]);
+        for (const each of [connection, this.listener, ...idle]) each?.close();
       }
       throw failure;
-    } finally {
-      this.busy--;
     }
   }
 
@@ -323,4 +295,19 @@ export class Database {
       await connection.query(`LISTEN ${channel}`, LISTEN_WAIT);
     }
   }
+}
+
+function takeIdle(pool: Pool): Connection | undefined {
+  const connection = [...pool.idle.keys()].at(-1);
+  if (connection !== undefined) removeIdle(pool, connection);
+  return connection;
+}
+
+function addIdle({ idle }: Pool, connection: Connection): void {
+  if (!connection.isClosed) idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
+}
+
+function removeIdle({ idle }: Pool, connection: Connection): void {
+  clearTimeout(idle.get(connection));
+  idle.delete(connection);
 }
