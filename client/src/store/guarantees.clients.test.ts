@@ -79,6 +79,15 @@ test("a restart does not revive a lock that has expired, but keeps one that has 
   await kept.put("still", "held");
 });
 
+test("leased keys outlast an outage that is longer than their TTL", async (t) => {
+  const { server, at } = await start(t, (each) => each.shiftClock(0));
+  await (await at(server).client().lease({ ttlMs: 200_000 })).put("instance", "alive");
+  await server.stop();
+  server.shiftClock(300);
+  await server.start();
+  assert.equal(await at(server).client().get("instance"), "alive");
+});
+
 test("the promotion of a synchronous standby loses nothing, and holders keep their locks", async (t) => {
   const { primary, both, promote } = await startPair(t);
   const leader = await hold(t, both.client(), "leader", LONG);
@@ -246,6 +255,19 @@ test("when the database's clock jumps back, nothing is lost, but a dead holder's
     await server.start();
   });
   assert.deepEqual(findings, ALL_HOLDS);
+});
+
+test("when the clock jumps back to before a failover, new locks wait only for their TTL", async (t) => {
+  const { server, at } = await start(t, (each) => each.shiftClock(0));
+  const q = at(server).client({ useTimeline: false });
+  await q.get("created");
+  await server.stop();
+  await server.start();
+  await q.get("adopted");
+  const before = performance.now();
+  server.shiftClock(-300);
+  const grantedAt = await q.lock("job", () => performance.now(), { ...SHORT, timeoutMs: 30_000 });
+  assert.ok(grantedAt - before >= SHORT.ttlMs);
 });
 
 for (const isolation of ["repeatable read", "serializable"]) {

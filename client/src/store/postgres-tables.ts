@@ -426,6 +426,11 @@ const ENTRANCE = [
         PERFORM adopt(current_timeline);
         RETURN NULL;
       END IF;
+      IF last_failover > clock_timestamp() THEN
+        -- The clock was set back. Begin the wait after the failover again, or new locks would wait until the clock has caught up.
+        UPDATE server SET failed_over = clock_timestamp(), written_by = pg_current_xact_id()::xid;
+        RETURN NULL;
+      END IF;
       CASE operation
         WHEN 'sync' THEN RETURN sync(request, last_failover);
         WHEN 'locks' THEN RETURN locks(request);

@@ -94,6 +94,12 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     assert.equal(await q.get("a"), "kept");
   },
 
+  async "the second holder of a shared lock can write under it"({ client }) {
+    const [q, options] = [client(), { shared: true }];
+    await q.lock("report", () => client().lock("report", (second) => second.put("a", "1"), options), options);
+    assert.equal(await q.get("a"), "1");
+  },
+
   async "a caller with more permits passes those that wait for fewer"({ client }) {
     const q = client();
     const { waiter } = await q.lock("mixed", async () => {
