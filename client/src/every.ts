@@ -239,7 +239,7 @@ class Scheduler {
         this.warnedAt = performance.now();
         const reason =
           runningDue === undefined
-            ? "another call still holds its lock"
+            ? "this client is still waiting for its lock"
             : `its run for ${new Date(runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
         logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
       }

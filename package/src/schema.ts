@@ -13,12 +13,13 @@ export interface SchemaOptions {
 
 /**
  * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones that
- * `quorate schema` prints, and are safe to repeat.
+ * `quorate schema` prints, and are safe to repeat. On PostgreSQL, run them in one transaction, so that instances that
+ * migrate at the same time take turns.
  * @param part - `client` for `connect`, or `transactions` for `quorate/transactions`.
  * @param url - The database's address. Only its scheme and the database's name matter.
  * @throws TypeError unless `url` is the address of a database on which that part runs
  * @example
- * for (const sql of schemaStatements("client", "postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
+ * await pool.query(schemaStatements("client", "postgres://db1/shop", { grant: "app" }).join(";\n"));
  */
 export function schemaStatements(
   part: "client" | "transactions",

@@ -51,7 +51,8 @@ test("the tables can be printed, applied or created in a migration, for a role t
     () => installed.succeeds(`${command} --apply`),
     async () => server.sql(await installed.succeeds(command), "shop"),
     async () => {
-      for (const statement of schemaStatements("client", url, { grant: "app" })) await server.sql(statement, "shop");
+      const migration = schemaStatements("client", url, { grant: "app" }).join(";\n");
+      await Promise.all(Array.from({ length: 6 }, () => server.sql(migration, "shop")));
     },
   ]) {
     assert.match((await installed.shell(node("hello.ts", url))).stderr, /quorate schema client/);
