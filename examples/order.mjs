@@ -9,7 +9,8 @@ import { Transactions } from "quorate/transactions";
 
 const cluster = await Cluster.start({ services: ["transactions"], flags: { keyspaces: "orders,stock" } });
 const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
-const transactions = new Transactions({ endpoints });
+// Of concurrent transactions that change the same key, only one commits. With `retry`, the others run again.
+const transactions = new Transactions({ endpoints, retry: true });
 
 async function order(customer) {
   await transactions.run(async (tx) => {

@@ -18,6 +18,7 @@ const { participants, accountCount } = JSON.parse(process.argv[2]);
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 const { checking, savings, loans } = participants;
 const transactions = new Transactions({
+  retry: true,
   participants: {
     checking: withDrizzle(checking),
     savings: withDrizzle(savings),

@@ -74,7 +74,7 @@ async function measure(
       orders: { url: orders, secret, orm: fromPg(p) },
       stock: { url: mariadb.url, secret, orm: fromMysql2(m) },
     };
-    return new Transactions<Databases>({ participants, endpoints });
+    return new Transactions<Databases>({ participants, endpoints, retry: true });
   });
   // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });

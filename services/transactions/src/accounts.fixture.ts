@@ -18,7 +18,7 @@ export interface Accounts {
 export async function startAccounts(t: TestContext): Promise<Accounts> {
   const manager = await startManager();
   const [alice, bob] = [new Account(100), new Account(100)];
-  const transactions = new Transactions({ endpoints: [manager.endpoint] });
+  const transactions = new Transactions({ endpoints: [manager.endpoint], retry: true });
   t.after(async () => {
     await transactions.close();
     await manager.stop();

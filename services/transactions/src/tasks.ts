@@ -64,7 +64,7 @@ export class ExpiringTimers implements Timers {
 export function perform<T>(task: Task<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     start(task).then(resolve, (error) => {
-      reject(error instanceof Timeout ? new TimeLimit(error.message) : error);
+      reject(error instanceof Timeout ? new TimeLimit() : error);
     });
   });
 }

@@ -5,16 +5,15 @@ import { type CallOptions, type CallOutcome, QuorateError, startTimer, waitFor }
 export class TimeLimit extends QuorateError {
   override readonly name = "TimeLimit";
 
-  constructor(reason: string) {
-    super("unavailable", reason);
+  constructor(options?: ErrorOptions) {
+    super("unavailable", "the transaction has reached its time limit", "never", options);
   }
 }
 
 /** @throws TimeLimit if the promise is not settled at `deadlineMs`, by `performance.now` */
 export function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const onTimeout = () => reject(new TimeLimit("the transaction has reached its time limit"));
-    const timer = startTimer(deadlineMs - performance.now(), onTimeout);
+    const timer = startTimer(deadlineMs - performance.now(), () => reject(new TimeLimit()));
     const stop = () => clearTimeout(timer);
     promise.then(resolve, reject).then(stop, stop);
   });

@@ -33,7 +33,7 @@ async function losing(t: TestContext, endpoint: string, lost: "request" | "respo
   await once(proxy.listen(0, "127.0.0.1"), "listening");
   // The cast is safe, because the server listens on TCP.
   const { port } = proxy.address() as net.AddressInfo;
-  const client = new Transactions({ endpoints: [formatAddress({ host: "127.0.0.1", port })] });
+  const client = new Transactions({ endpoints: [formatAddress({ host: "127.0.0.1", port })], retry: true });
   t.after(async () => {
     await client.close();
     for (const socket of sockets) socket.destroy();

@@ -36,7 +36,7 @@ async function afterPayment(
   await account.start();
   await manager.register({ name: "alice", type: "http", url: account.url }, "");
   const pay = async (): Promise<string> => {
-    const transactions = new Transactions({ endpoints: [manager.endpoint] });
+    const transactions = new Transactions({ endpoints: [manager.endpoint], retry: true });
     t.after(() => transactions.close());
     return (await transactions.commit((tx) => tx.http("alice").add(1), { key: "invoice" })).tx;
   };
@@ -81,7 +81,7 @@ test("the time of an idle ledger continues after a clock was ahead", async (t) =
 
 test("a client measures the age of a transaction by the clock of the nodes", async (t) => {
   const { ledger, endpoint } = (await afterWrongClock(t)).manager;
-  const transactions = new Transactions({ endpoints: [endpoint] });
+  const transactions = new Transactions({ endpoints: [endpoint], retry: true });
   t.after(() => transactions.close());
   const tx = txIdOf({ ledger: ledger.name, deadlineMs: ledger.timeMs - 2 * DAY_MS }, "1");
   assert.equal(await transactions.outcome(branchId(tx, "orders"), { timeoutMs: 2000 }), "forgotten");

@@ -123,11 +123,12 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
     test("a task of a failed attempt cannot write during the retry, but can once the run has ended", async () => {
       const retried = Promise.withResolvers();
       let late;
-      await run(() => {
+      const work = () => {
         if (late !== undefined) return (retried.resolve(), assert.rejects(late, /has ended/));
         late = retried.promise.then(() => insert("stock", 1));
         return conflict();
-      });
+      };
+      await run(work, { retry: true });
       await afterRun(open(orms), fail, async () => {
         for (const name of NAMES) await within(name, "REQUIRES_NEW", () => insert(name, 2));
       });

@@ -3,16 +3,17 @@
 import assert from "node:assert/strict";
 import { after, beforeEach, describe, test } from "node:test";
 
-import { EntitySchema, RequestContext, wrap } from "@mikro-orm/core";
+import { EntitySchema, RequestContext } from "@mikro-orm/core";
 
 import { assertItems, CONFLICT, fail, FAILURE, NAMES, open, rows, setUp } from "./databases.js";
 import { runGuide } from "./guide.js";
 import { application } from "./orms.js";
 
-const REUSED = { code: "aborted", message: /changes an entity from outside its function/ };
-const counts = async () => (await rows("stock", "SELECT n FROM shelves ORDER BY id")).map(({ n }) => n);
-await setUp("stock", "CREATE TABLE shelves (id int PRIMARY KEY, n int, parent_id int)");
-beforeEach(() => setUp("stock", "DELETE FROM shelves", "INSERT INTO shelves VALUES (1, 5, NULL), (2, 5, NULL)"));
+const counts = async (name = "stock") => (await rows(name, "SELECT n FROM shelves ORDER BY id")).map(({ n }) => n);
+for (const name of NAMES) {
+  await setUp(name, "CREATE TABLE shelves (id int PRIMARY KEY, n int, parent_id int)");
+  beforeEach(() => setUp(name, "DELETE FROM shelves", "INSERT INTO shelves VALUES (1, 5, NULL), (2, 5, NULL)"));
+}
 
 const Shelf = new EntitySchema({
   name: "Shelf",
@@ -59,7 +60,7 @@ describe("MikroORM", () => {
   };
   for (const [moment, failAttempt] of Object.entries(FAILURES)) {
     const runTwice = async (change) => {
-      const transactions = open(mikro);
+      const transactions = open(mikro, { retry: true });
       let calls = 0;
       await transactions.run(async (tx) => {
         await tx.orders.execute("INSERT INTO items (id) VALUES (1)");
@@ -70,9 +71,9 @@ describe("MikroORM", () => {
     };
 
     inRequest(
-      `after a failure ${moment}, a retry loads its entities again, and may refer to the request's`,
+      `after a failure ${moment}, a retry loads its entities again, and the request sees the result`,
       async () => {
-        const parent = await em.findOne(Shelf, 1);
+        const parent = (await em.findOne(Shelf, 1)).id;
         await runTwice(async () => {
           await em.findAll(Shelf);
           (await em.findOne(Shelf, 2)).n--;
@@ -84,62 +85,62 @@ describe("MikroORM", () => {
     );
 
     inRequest(
-      `after a failure ${moment}, a change to the request's entity is neither repeated nor skipped`,
+      `after a failure ${moment}, a retry does not get the request's entity from the identity map`,
       async () => {
-        let id = 2;
-        const addChild = (parent) => em.create(Shelf, { id: ++id, n: 0, parent });
-        for (const change of [(shelf) => shelf.n--, (shelf) => (shelf.n = 0), addChild]) {
-          em.clear();
-          const shelf = await em.findOne(Shelf, 1, { populate: ["children"] });
-          await assert.rejects(
-            runTwice(() => change(shelf)),
-            REUSED,
-          );
-        }
-        assert.deepEqual(await counts(), [5, 5]);
-        await assertItems([]);
+        const shelf = await em.findOne(Shelf, 1);
+        await runTwice(async () => (await em.findOne(Shelf, 1)).n--);
+        await em.flush();
+        assert.deepEqual([await counts(), shelf.n], [[4, 5], 4]);
       },
     );
+  }
 
-    inRequest(
-      `after a failure ${moment}, the same holds for an entity that the request has not loaded yet`,
-      async () => {
-        const shelf = em.getReference(Shelf, 1);
-        await assert.rejects(
-          runTwice(async () => (await wrap(shelf).init()).n--),
-          REUSED,
-        );
-      },
+  test("options that would bypass the clean identity map or the flush are refused", async () => {
+    await assert.rejects(
+      open(mikro).run(assert.fail, { retry: true, with: { stock: { clear: false } } }),
+      /clear: false/,
     );
+    assert.throws(() => mikro.stock.openWith(assert.fail), /needs no openWith/);
+  });
 
-    if (moment === "before the flush") continue;
-    inRequest(`after a failure ${moment}, an insert or removal from before the run is not skipped`, async () => {
-      for (const persist of [true, false]) {
-        const shelf = em.create(Shelf, { id: 3, n: 0 }, { persist });
-        await assert.rejects(
-          runTwice(() => persist || em.persist(shelf)),
-          REUSED,
-        );
-        em.clear();
-      }
-      const shelf = await em.findOne(Shelf, 1);
-      await assert.rejects(
-        runTwice(() => em.remove(shelf)),
-        REUSED,
-      );
+  const subscribe = (handle, hooks) => handle.getEventManager().registerSubscriber(hooks);
+  const create = (name, id) => mikro[`${name}Db`].em.create(Shelf, { id, n: id });
+  for (const [own, other] of [NAMES, NAMES.toReversed()]) {
+    inRequest(`what the hooks of the final flush in ${own} write to ${other} is committed, and so on`, async () => {
+      await open(mikro, { strict: true }).run(async (tx) => {
+        subscribe(tx[own], { afterCreate: ({ entity }) => create(other, entity.id + 1) });
+        subscribe(tx[other], { afterCreate: ({ entity }) => entity.id < 6 && create(own, entity.id + 1) });
+        create(own, 3);
+      });
+      assert.deepEqual(await counts(own), [5, 5, 3, 5]);
+      assert.deepEqual(await counts(other), [5, 5, 4, 6]);
+    });
+
+    inRequest(`what the hooks of the final flush in ${own} write to ${other} is rolled back with the run`, async () => {
+      const transactions = open(mikro);
+      let id = 2;
+      const insert = () => mikro[`${other}Db`].em.insert(Shelf, { id: ++id, n: 0 });
+      const work = async (tx) => {
+        subscribe(tx[own], { afterCreate: insert, afterFlush: insert });
+        create(own, 3);
+        await transactions.outcome(`${tx.id}.orders`);
+      };
+      await assert.rejects(transactions.run(work), /has aborted it/);
+      for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5]);
     });
   }
 
-  inRequest("a task of a failed attempt cannot slip a change into the retry", async () => {
-    const [shelf, retried] = [await em.findOne(Shelf, 1), Promise.withResolvers()];
-    let late;
-    const work = ({ orders }) => {
-      if (late !== undefined) return (retried.resolve(), late);
-      late = retried.promise.then(() => shelf.n--);
-      return orders.execute(CONFLICT);
+  inRequest("the final flushes follow the order of the participants, and hooks cannot keep them going", async () => {
+    const order = [];
+    const work = async (tx) => {
+      for (const name of NAMES)
+        subscribe(tx[name], {
+          beforeFlush: () => create(name, 2 + order.push(name)),
+          afterFlush: () => order.push(name),
+        });
     };
-    await assert.rejects(open(mikro).run(work), REUSED);
-    assert.deepEqual(await counts(), [5, 5]);
+    await assert.rejects(open(mikro).run(work), /change entities in every flush/);
+    assert.deepEqual(order.slice(0, 4), ["orders", "orders", "stock", "stock"]);
   });
 });
 
@@ -148,30 +149,11 @@ describe("Sequelize", () => {
   const Model = stock.db.define("shelves", { n: "INTEGER" }, { timestamps: false });
   const runTwice = (change) => {
     let calls = 0;
-    return run((tx) => change({ transaction: tx.stock }).then(() => ++calls === 1 && orders.raw(tx.orders, CONFLICT)));
+    return run((tx) => change({ transaction: tx.stock }).then(() => ++calls === 1 && orders.raw(tx.orders, CONFLICT)), {
+      retry: true,
+    });
   };
   const take = (shelf, options) => shelf.update({ n: shelf.n - 1 }, options);
-
-  test("a retry neither repeats nor skips the change to an instance from before the run", async () => {
-    const [first, second] = await Model.findAll();
-    const built = Model.build({ id: 3, n: 0 });
-    for (const change of [(own) => take(first, own), (own) => second.update({ n: 0 }, own), (own) => built.save(own)])
-      await assert.rejects(runTwice(change), REUSED);
-    assert.deepEqual(await counts(), [5, 5]);
-  });
-
-  test("nor does it skip a soft deletion, or its reversal", async () => {
-    const Note = await stock.db.define("note", {}, { paranoid: true }).sync();
-    const [present, deleted] = [await Note.create(), await (await Note.create()).destroy()];
-    await assert.rejects(
-      runTwice((own) => present.destroy(own)),
-      REUSED,
-    );
-    await assert.rejects(
-      runTwice((own) => deleted.restore(own)),
-      REUSED,
-    );
-  });
 
   test("an instance can be loaded or reloaded in each attempt, and saved again in a later run", async () => {
     const shelf = await Model.findByPk(1);

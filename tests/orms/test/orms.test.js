@@ -182,7 +182,7 @@ const WITH_SQL = {
         await holds[1].promise;
         await app[order[1 - index]].insert(tx[order[1 - index]], id);
       };
-      const start = (index) => app.run((tx) => work(tx, index), { timeoutMs: 3_600_000 });
+      const start = (index) => app.run((tx) => work(tx, index), { timeoutMs: 3_600_000, retry: true });
       // The younger one gives way, and then finds the older one's rows.
       await Promise.all([
         start(0),
@@ -200,13 +200,14 @@ const WITH_SQL = {
     for (const sql of ["BEGIN", `INSERT INTO items (id) VALUES ${range(50).map((id) => `(${id + 2})`)}`])
       await rival.query(sql);
     let end;
-    await run(async (tx) => {
+    const work = async (tx) => {
       await end;
       await both(tx, 1);
       end ??= rival.query("INSERT INTO items (id) VALUES (1)").then(() => rival.query("ROLLBACK"));
       await stock.nested(tx.stock, (inner) => stock.insert(inner, 2)).catch(() => {});
       await stock.insert(tx.stock, 3).catch(() => {});
-    });
+    };
+    await run(work, { retry: true });
     rival.release();
     await assertItems([1], [1, 2, 3]);
   },
@@ -215,7 +216,7 @@ const WITH_SQL = {
       const abort = new AbortController();
       let task;
       const work = (tx) => (task = app.both(tx, 1).then(() => app[name].raw(tx[name], SLEEP[name])));
-      const rejected = assert.rejects(app.run(work, { signal: abort.signal }), { code: "cancelled" });
+      const rejected = assert.rejects(app.run(work, { signal: abort.signal, retry: true }), { code: "cancelled" });
       await untilRunning(name, SLEEP[name]);
       abort.abort();
       await rejected;
@@ -228,7 +229,7 @@ const WITH_SQL = {
     for (const id of range(4)) {
       const name = NAMES[id % 2];
       let calls = 0;
-      await app.run(async (tx) => {
+      const work = async (tx) => {
         const [{ pid }] = await app[name].raw(
           tx[name],
           `SELECT ${id % 2 ? "connection_id" : "pg_backend_pid"}() AS pid`,
@@ -237,7 +238,8 @@ const WITH_SQL = {
         if (calls++ === 0) await rows(name, id % 2 ? `KILL ${pid}` : `SELECT pg_terminate_backend(${pid})`);
         await setTimeout(30);
         if (id < 2) await app.both(tx, id);
-      });
+      };
+      await app.run(work, { retry: true });
     }
     await assertItems(range(4));
   },

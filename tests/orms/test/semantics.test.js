@@ -3,12 +3,25 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
-import { afterRun, assertItems, fail, FAILURE, ids, NAMES, open, rows, SLEEP, untilRunning } from "./databases.js";
+import {
+  afterRun,
+  assertItems,
+  CONFLICT,
+  fail,
+  FAILURE,
+  ids,
+  NAMES,
+  open,
+  rows,
+  SLEEP,
+  untilRunning,
+} from "./databases.js";
 import { application, DRIVERS } from "./orms.js";
 
-const app = await application(DRIVERS);
+const app = await application(DRIVERS, { retry: true });
 const { transactions, run } = app;
 const insert = (id) => `INSERT INTO items (id) VALUES (${id})`;
+const LATE = { code: "refused", message: /has ended.*transactions\.outside/ };
 after(app.close);
 
 describe("afterCommit", () => {
@@ -112,15 +125,30 @@ describe("a nested run", () => {
 });
 
 describe("a task that outlives its run", () => {
-  test("can use the pools and start a run, even with `strict`", async () => {
+  test("can use the pools even with `strict`, but needs `outside` for a run if its own has failed", async () => {
     const strict = open({ orders: app.orders.orm, stock: app.stock.orm }, { strict: true });
     for (const [id, end] of [async () => {}, fail].entries()) {
       await afterRun(strict, end, async () => {
         await app.orders.pool.query(insert(id));
-        await strict.run(({ stock }) => stock.query(insert(id)));
+        const start = () => strict.run(({ stock }) => stock.query(insert(id)));
+        if (end === fail) await assert.rejects(start(), LATE);
+        await (end === fail ? strict.outside(start) : start());
       });
     }
     await assertItems([0, 1]);
+  });
+
+  test("cannot repeat its nested run after a retry has committed", async () => {
+    const committed = Promise.withResolvers();
+    let late;
+    await run(async ({ orders }) => {
+      if (late !== undefined) return;
+      late = committed.promise.then(() => run((tx) => app.both(tx, 1)));
+      await orders.query(CONFLICT);
+    });
+    committed.resolve();
+    await assert.rejects(late, LATE);
+    await assertItems([]);
   });
 
   test("gets its afterCommit hook called only if the run has committed", async () => {
@@ -227,4 +255,75 @@ test("a run that is only slow does not give way to an older one that waits for i
   });
   await older;
   assert.equal(calls, 1);
+});
+
+test("a run whose retries all wait for a lock in vain reports its time limit", async (t) => {
+  // The pause before the next attempt would outlast the run, so its last error is the database's lock timeout.
+  t.mock.method(Math, "random", () => 1000);
+  await app.orders.transaction(async (holder) => {
+    await holder.query(insert(1));
+    await assert.rejects(
+      run((tx) => app.both(tx, 1), { timeoutMs: 1000 }),
+      { code: "unavailable" },
+    );
+  });
+});
+
+describe("without `retry`", () => {
+  const once = (work, options) =>
+    open({ orders: app.orders.orm, stock: app.stock.orm }).run(work, { timeoutMs: 60_000, ...options });
+
+  /** Starts two runs that insert two items in opposite orders, and returns the errors. */
+  async function deadlock(names, options) {
+    const holds = [Promise.withResolvers(), Promise.withResolvers()];
+    let calls = 0;
+    const start = (own) =>
+      once(async (tx) => {
+        calls++;
+        await tx[names[own]].query(insert(own)).then(holds[own].resolve);
+        await holds[1 - own].promise;
+        await tx[names[1 - own]].query(insert(1 - own));
+      }, options?.[own]);
+    const results = await Promise.allSettled([start(0), start(1)]);
+    assert.equal(calls, 2);
+    await assertItems(...NAMES.map((name) => [0, 1].filter((id) => names[id] === name)));
+    return results.flatMap(({ reason }) => reason ?? []);
+  }
+
+  for (const [name, code] of Object.entries({ orders: "40P01", stock: "ER_LOCK_DEADLOCK" })) {
+    test(`a deadlock within ${name} gives the database's own error`, async () => {
+      const [error] = await deadlock([name, name]);
+      assert.equal(error.code, code);
+      assert.match(error.message, /^deadlock/i);
+    });
+  }
+
+  test("a deadlock across databases ends at the time limit, and its error names the cures", async () => {
+    const [error] = await deadlock(NAMES, [{ timeoutMs: 4000 }]);
+    assert.equal(error.code, "unavailable");
+    assert.match(error.message, /at stock: .*one order.*retry: true/);
+  });
+
+  test("a statement has no label, causes no probe, and may wait for a lock for all of the run's time", () =>
+    once(async ({ orders, stock }) => {
+      const sql =
+        "SELECT current_query() AS text, pg_backend_pid() AS pid, setting FROM pg_settings WHERE name = 'lock_timeout'";
+      const [{ text, pid, setting }] = (await orders.query(sql)).rows;
+      await stock.query("SELECT sleep(0.2)");
+      const [{ query }] = await rows("orders", `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`);
+      assert.deepEqual([text, query, setting > 30_000], [sql, sql, true]);
+    }));
+
+  test("a failed commit is not repeated, also if the run overrides its client's option", async () => {
+    let calls = 0;
+    const work = (tx) => app.both(tx, ++calls).then(() => transactions.outcome(`${tx.id}.orders`));
+    await assert.rejects(run(work, { retry: false }), /nothing was committed/);
+    assert.equal(calls, 1);
+  });
+
+  test("a run cannot join one that may be repeated", () =>
+    assert.rejects(
+      run(() => run(assert.fail, { retry: false })),
+      /outer run needs retry: false/,
+    ));
 });

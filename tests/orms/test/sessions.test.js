@@ -15,6 +15,7 @@ import { DataSource } from "typeorm";
 
 import {
   assertItems,
+  connect,
   fail,
   FAILURE,
   NAMES,
@@ -267,6 +268,35 @@ test("a socket that a run has opened does not put the callbacks of its later use
     FAILURE,
   );
   await assertItems([1], []);
+});
+
+test("a caller who waits for a run's connection is not called within that run", async (t) => {
+  const { orders, run, transactions } = single(t);
+  const hook = Promise.withResolvers();
+  const onConnect = (_error, _client, release) => (release(), hook.resolve(transactions.afterCommit(() => {})));
+  await assert.rejects(
+    run(() => transactions.outside(() => orders.connect(onConnect)).then(fail)),
+    FAILURE,
+  );
+  await hook.promise;
+});
+
+test("the lock with which a slow commit shows that it is alive does not stay on the session", async (t) => {
+  await setUp("orders", `CREATE TABLE slow (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)`);
+  const rival = await connect("orders");
+  t.after(() => rival.release());
+  await rival.query("BEGIN; INSERT INTO slow VALUES (1)");
+  const named = Promise.withResolvers();
+  const work = (tx) => (named.resolve(tx.id), both(tx, 1).then(() => tx.orders.query("INSERT INTO slow VALUES (1)")));
+  const running = single(t).run(work, { decidedBy: "stock" });
+  const id = await named.promise;
+  const isClaimed = async () =>
+    (await rows("stock", `SELECT coalesce(IS_USED_LOCK('${id}'), IS_USED_LOCK('${id}.stock')) AS holder`))[0].holder !==
+    null;
+  while (!(await isClaimed()));
+  await rival.query("ROLLBACK");
+  await running;
+  assert.equal(await isClaimed(), false);
 });
 
 test("a run's inserts have one transaction id", async (t) => {

@@ -25,7 +25,7 @@ test("transactions do not grow", (t) => {
       if (count % STEPS === 0) {
         await transactions?.close();
         await passDay(cluster, name, count / STEPS + 1);
-        transactions = new Transactions({ endpoints: [cluster.http(name)] });
+        transactions = new Transactions({ endpoints: [cluster.http(name)], retry: true });
       }
       return together(32, (i) =>
         transactions!.run(async (tx) => {

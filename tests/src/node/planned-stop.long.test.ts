@@ -23,7 +23,7 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
     });
     const [http, json] = [cluster.http(name), `${cluster.etcd(name)}/v3`];
     const etcd = connect(cluster.etcd(name));
-    const transactions = new Transactions({ endpoints: [http] });
+    const transactions = new Transactions({ endpoints: [http], retry: true });
     t.after(() => etcd.close());
     t.after(() => transactions.close());
     const zookeeper = await zookeeperAt(t, cluster, name);

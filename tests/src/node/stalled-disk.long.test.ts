@@ -68,7 +68,7 @@ test("a voter with a disk that hangs is not part of a quorum, and both health ch
 test("a follower with a disk that hangs behaves like one without a leader, and serves again afterwards", (t) =>
   withFreezable(t, { services: "etcd,zookeeper,transactions" }, async (cluster, victim, disk) => {
     const other = cluster.others(victim)[0]!;
-    const transactions = new Transactions({ endpoints: [cluster.http(other)] });
+    const transactions = new Transactions({ endpoints: [cluster.http(other)], retry: true });
     t.after(() => transactions.close());
     const [etcd, key] = [`${cluster.etcd(victim)}/v3`, btoa("a")];
     const body = JSON.stringify({ create_request: { key } });

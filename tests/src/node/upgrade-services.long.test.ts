@@ -56,7 +56,7 @@ async function checkLockService(endpoints: readonly string[]): Promise<void> {
 }
 
 async function checkKeySpaces(endpoints: readonly string[]): Promise<void> {
-  const transactions = new Transactions({ endpoints });
+  const transactions = new Transactions({ endpoints, retry: true });
   try {
     await transactions.run(async (tx) => {
       for (const keys of [tx.keyspace("left"), tx.keyspace("right")]) {

@@ -162,7 +162,7 @@ test("an error is recorded, and reaches the caller unchanged", async () => {
 });
 
 test("a transaction is a span with its phases and its outcome", async (t) => {
-  const transactions = new Transactions({ endpoints: [cluster.address("n1", "http")] });
+  const transactions = new Transactions({ endpoints: [cluster.address("n1", "http")], retry: true });
   t.after(() => transactions.close());
   await transactions.run(
     async (tx) => {

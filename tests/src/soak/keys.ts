@@ -77,7 +77,7 @@ export async function znodes(round: Round): Promise<Workload> {
 
 /** Transactions across key spaces are strictly serializable, and their reported outcomes are true. */
 export function transactions({ cluster, name, after }: Round): Workload {
-  const client = new Transactions({ endpoints: NAMES.map((each) => cluster.http(each)) });
+  const client = new Transactions({ endpoints: NAMES.map((each) => cluster.http(each)), retry: true });
   after(() => client.close());
   const lists = new ListAppend(client, ["etcd", ...KEYSPACES], `${name}/list/`);
   const clients = new Clients([() => lists.run(), () => lists.run()]);

@@ -93,7 +93,7 @@ if (process.argv[2] === "run") {
     orders: { url: orders, orm: fromPg(pools[0]) },
     stock: { url: stock, orm: fromMysql2(pools[1]) },
   };
-  const transactions = new Transactions({ endpoints, participants });
+  const transactions = new Transactions({ endpoints, participants, retry: true });
   await Promise.all(Array.from({ length: WORKERS }, () => work(transactions, () => isStopping)));
   await transactions.close();
   await Promise.allSettled(pools.map((pool) => pool.end()));

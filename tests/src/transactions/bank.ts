@@ -129,7 +129,7 @@ export class Bank {
     await rowsAt(this.postgres, `SET lock_timeout = 1000; ${update}`);
     await rowsAt(this.mariadb, "SET SESSION innodb_lock_wait_timeout = 1", update);
     const endpoints = NAMES.map((name) => this.cluster.http(name));
-    const transactions = new Transactions({ endpoints });
+    const transactions = new Transactions({ endpoints, retry: true });
     try {
       await transactions.run(async (tx) => {
         const keys = tx.keyspace("etcd");

@@ -18,7 +18,7 @@ test("transactions across three key spaces are strictly serializable while nodes
 
 test("a transaction that has listed keys runs again if one is added, and is refused a lease that does not exist", async () => {
   await withCluster({ flags: ["--services", "etcd,transactions"] }, async (cluster) => {
-    const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)) });
+    const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)), retry: true });
     const add = (name: string): Promise<unknown> => {
       return transactions.run((tx) => tx.keyspace("etcd").put(`seat/${name}`, name));
     };

@@ -103,7 +103,7 @@ testOnEngines("transfers are atomic while the leader of the ledger is killed", a
   await withCluster({ services: "transactions", flags }, async (cluster) => {
     const engines = (await groupsOf(cluster)).map((group) => group.engine);
     assert.deepEqual(engines, [engine, engine, engine]);
-    const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)) });
+    const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)), retry: true });
     try {
       const committed = await transferWithKills(cluster, transactions);
       await until("nothing is in doubt", async () => {

@@ -27,7 +27,7 @@ export async function appendDuringKills(
   kills: number,
   victimOf: (kill: number) => Promise<readonly [Cluster, NodeName]>,
 ): Promise<void> {
-  const transactions = new Transactions({ endpoints: cluster.names.map((name) => cluster.http(name)) });
+  const transactions = new Transactions({ endpoints: cluster.names.map((name) => cluster.http(name)), retry: true });
   const lists = new ListAppend(transactions, spaces);
   for (let kill = 0; kill < kills; kill++) {
     const clients = Array.from({ length: CLIENTS }, async () => {

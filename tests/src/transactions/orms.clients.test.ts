@@ -16,7 +16,7 @@ const FILES = {
   generated: "generated programs have the same results in a run as in the ORM's ordinary transaction",
   sessions: "a run refuses what it cannot enlist, and leaves the application's sessions as they were",
   ambient: "the methods of both libraries for @Transactional() join a run",
-  entities: "entities are saved as in an ordinary transaction, and a retry neither repeats nor skips a change",
+  entities: "entities are saved as in an ordinary transaction, also by hooks, and a retry loads them again",
   semantics: "hooks, nested runs and timeouts work within a run",
   queues: "job queues enqueue atomically with a write to another database",
 };

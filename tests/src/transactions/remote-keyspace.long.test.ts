@@ -95,7 +95,7 @@ test("only the cluster of a transaction ends its branches in another cluster", a
 
     await post(far, "branch/settle", { keyspace: "etcd", tx: stranger, outcome: "aborted" });
     assert.deepEqual(await inDoubt(), { txs: [] });
-    const transactions = new Transactions({ endpoints: endpointsOf(far) });
+    const transactions = new Transactions({ endpoints: endpointsOf(far), retry: true });
     const keys = await transactions.run(async (each) => [...(await each.keyspace("etcd").list("")).keys()]);
     await transactions.close();
     assert.deepEqual(keys, ["decided"]);
@@ -106,7 +106,7 @@ test("a key space that is registered twice receives the writes of both names", a
   await withClusters({ home: SINGLE, far: SINGLE }, async (home, far) => {
     await register(home, addressOf(far));
     assert.equal((await command(home, "tx", "add", "again", addressOf(far))).status, 0);
-    const transactions = new Transactions({ endpoints: endpointsOf(home) });
+    const transactions = new Transactions({ endpoints: endpointsOf(home), retry: true });
     await transactions.run(async (tx) => {
       await tx.keyspace("far").put("a", "1");
       await tx.keyspace("again").put("b", "1");
@@ -143,7 +143,7 @@ test("a key space of another cluster takes part over TLS, and wrong addresses ar
       assert.match((await command(home, "tx", "add", name, address)).stderr, refusal);
     }
     await register(home, secure("etcd"));
-    const transactions = new Transactions({ endpoints: endpointsOf(home) });
+    const transactions = new Transactions({ endpoints: endpointsOf(home), retry: true });
     const write = (value: string, lease = "") => {
       return transactions.run(async (tx) => {
         await tx.keyspace("etcd").put("city", value);

@@ -16,7 +16,7 @@ const LONGER = "run it again, or raise timeoutMs";
  */
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
-  conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
+  conflict: (by) => `another transaction has changed or locked a key of ${by}: pass retry: true, or ${LONGER}`,
   full: (by) => `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
   tooLarge: (by) => `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
   noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
@@ -120,7 +120,7 @@ export function explained(error: unknown, participant: string | undefined, await
 function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[]): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
-    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs`;
+    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; if runs deadlock across databases, lock rows in one order everywhere, or pass retry: true`;
   }
   if (wasRefused(error)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;

@@ -133,12 +133,17 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
     { participants: { shop: { url, password: "x" } } },
     { participants: { shop: url }, tls: {} },
     { endpoints: "node:1" },
+    { endpoints: ["node:1"], retry: 3 },
     { endpoints: ["node:1"], tls: { certificate: "" } },
     { endpoints: ["node:1"], connections: "5" },
     { endpoints: ["node:1"], logger: {} },
   ]) {
     assert.throws(() => new Transactions(options as never), TypeError, JSON.stringify(options));
   }
+  await assert.rejects(
+    transactions.run(async () => {}, { retry: 3 as never }),
+    TypeError,
+  );
   await assert.rejects(transactions.run("SELECT 1" as never), TypeError);
   await assert.rejects(
     transactions.run(() => FOREVER, null as never),

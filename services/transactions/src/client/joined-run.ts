@@ -38,6 +38,7 @@ function obstacleTo(tx: Transaction, orms: Job<unknown>["orms"], options: Transa
   if (tx.isClosed) return "the run around this one has ended: await the inner run";
   const joins = "this run joins the one around it, so";
   if (key !== "") return `${joins} only the outer run can have a key`;
+  if (options.retry === false && tx.job.mayRepeat) return `${joins} the outer run needs retry: false too`;
   for (const { name, options: own } of orms) {
     const outer = tx.job.orms.find((each) => each.name === name);
     if (outer === undefined)

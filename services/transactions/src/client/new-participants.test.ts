@@ -25,6 +25,18 @@ test("a client uses participants that were registered after its last transaction
   assert.deepEqual([await far.keys.written(), alice.balance], [["city"], 2]);
 });
 
+test("without retry, one call of the function is enough for a service that was just registered", async (t) => {
+  const home = await startCluster(t);
+  const alice = new Account(0);
+  await alice.start();
+  t.after(() => alice.stop());
+  const client = connect(t, home);
+  await client.run(() => Promise.resolve());
+  assert.equal(await home.register({ name: "alice", type: "http", url: alice.url }, ""), "");
+  await client.run((tx) => tx.http("alice").add(1), { retry: false });
+  assert.deepEqual([alice.balance, client.stats().retries], [1, 0]);
+});
+
 test("work with a name that is not registered runs only once", async (t) => {
   const transactions = connect(t, await startCluster(t));
   for (const use of USES) {

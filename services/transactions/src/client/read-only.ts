@@ -20,7 +20,7 @@ const END_MS = 5000;
  * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
  *
  * @param decider - The database that stores the decision if other participants must prepare.
- * @param hasKey - Whether the run has an idempotency key. The deciding database then decides even for a single other one.
+ * @param hasKey - Whether the run has an idempotency key. The key's row names `decider`, which must therefore decide.
  * @param removed - Receives the removed branches, for {@link endReadOnly}.
  * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
  * @returns The remaining branches, as replies that have already arrived.

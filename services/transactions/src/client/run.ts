@@ -1,9 +1,19 @@
 /**
  * One call of `run`. Each attempt runs the work in new transactions of the application's ORMs, and drives the steps of its
- * `Commit`. After a conflict or a lost connection there is another attempt.
+ * `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be repeated.
  */
 
-import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
+import {
+  atMost,
+  checkCall,
+  hasCode,
+  pause,
+  QuorateError,
+  type Span,
+  startTimer,
+  traced,
+  waitFor,
+} from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
@@ -37,6 +47,11 @@ export interface OrmOptions<Participants = unknown, Names extends keyof Particip
 
 /** The options of `Transactions.run`, apart from `using` and `with`. */
 export interface TransactionRunOptions {
+  /**
+   * States that your function is safe to repeat. It is then called again after a conflict, a lost connection or a suspected
+   * deadlock, so it must load the entities that it changes. Default: the client's `retry`, or else false.
+   */
+  readonly retry?: boolean | undefined;
   /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
   readonly timeoutMs?: number | undefined;
   /**
@@ -100,6 +115,7 @@ const LONGEST_PAUSE_MS = 500;
 const RUN_OPTIONS: OptionNames<TransactionRunOptions & OrmOptions> = {
   using: true,
   with: true,
+  retry: true,
   timeoutMs: true,
   signal: true,
   key: true,
@@ -116,8 +132,8 @@ export class Run<T> {
    * therefore runs without it.
    */
   private coordination: Coordination;
-  /** Whether an attempt has shown that the work cannot do without the cluster. */
-  private needsCluster = false;
+  /** Whether the run must wait for the cluster. With `retry`, it first tries whether the work can do without. */
+  private needsCluster: boolean;
   private readonly context: RunContext;
   private readonly contender: Contender;
   private readonly level: BranchLimits["level"];
@@ -139,6 +155,7 @@ export class Run<T> {
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
     this.job = job;
+    this.needsCluster = !job.mayRepeat && job.orms.length !== 1 && decidedBy === undefined;
     this.level = isolation && "SERIALIZABLE";
     this.coordination = this.configured = coordination;
     this.context = context;
@@ -217,7 +234,8 @@ export class Run<T> {
           signal.throwIfAborted(),
         );
         const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
-        if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw this.finalError(error, progress);
+        if (!mayRetry || progress.tx?.isLast || performance.now() + waitMs >= deadlineMs)
+          throw this.finalError(error, progress);
         this.context.counts.retries++;
         await pause(waitMs, { signal });
         if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs, signal);
@@ -229,11 +247,8 @@ export class Run<T> {
   private async earlierResult(deadlineMs: number): Promise<Committed<T> | undefined> {
     const { key, stop } = this.plan;
     if (key === "") return undefined;
-    const tx = await waitFor(
-      this.coordination.committedWith({ ...this.plan, deadlineMs }),
-      { signal: stop.signal },
-      "no answer",
-    );
+    const asked = this.coordination.committedWith({ ...this.plan, deadlineMs });
+    const tx = await waitFor(asked, { signal: stop.signal }, "no answer");
     return tx === undefined ? undefined : { tx, value: undefined, pending: [] };
   }
 
@@ -246,15 +261,17 @@ export class Run<T> {
     const { coordination } = this;
     const { participants } = coordination;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const limits: BranchLimits = { lockMs: Math.ceil(idleMs / 2), idleMs, level };
+    // Giving up on a lock early is of use only if another attempt can follow.
+    const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
     // The constant saves garbage collection: V8 allocates a function as long-lived if it is assigned straight to a property.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
-    const options = { name, readKeys, participants, limits, contender, interrupt };
+    const refresh = (tx: Transaction) => coordination.refresh(tx, undefined, undefined, plan);
+    const options = { name, readKeys, participants, limits, contender, refresh, interrupt };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
-    const timer = startTimer(idleMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
+    const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
     try {
       stop.check();
       value = await new Promise((resolve, reject) => {
@@ -384,16 +401,20 @@ export class Run<T> {
   }
 
   private finalError(error: unknown, progress: Progress): unknown {
-    const { obstacle } = this;
+    const [{ obstacle }, { tx }] = [this, progress];
     // A database that cannot prepare can take part only by storing the commit decision, and now a second such database
     // has turned up. Report the first error, because our first choice of deciding database was the better one.
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }
     if (hasCode(error, "cancelled")) return error;
-    const participant = failedAt(error, progress);
+    if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
+    if (this.coordination !== this.configured && tx?.hasUnknownName([]))
+      return new TransactionAborted(tx.id, "unavailable", "");
     // A TypeError before the work reports an option that does not fit the participants.
-    const isCallers = error === progress.tx?.thrown || (progress.tx === undefined && error instanceof TypeError);
+    const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
+    if (isCallers && tx?.isLast && !(error instanceof QuorateError)) return error;
+    const participant = failedAt(error, progress);
     const reported = isCallers ? error : ownFailure(error, participant);
     return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
   }
@@ -417,6 +438,7 @@ export function checkRun(work: unknown, options: TransactionRunOptions): void {
   }
   // An empty key would count as none, and a repeated run would then commit twice.
   if (typeof key !== "string" || options.key === "") throw new TypeError("key must be a non-empty string");
+  if (typeof (options.retry ?? false) !== "boolean") throw new TypeError("retry must be true or false");
   if (typeof decidedBy !== "string") throw new TypeError("decidedBy must be the name of a database");
   if (![undefined, "serializable"].includes(isolation)) {
     throw new RangeError(`isolation is ${shownValue(isolation)}, but must be "serializable" or left out`);

@@ -31,10 +31,10 @@ export interface TransactionStats extends Readonly<RunCounts> {
  * a node may run in the same process.
  */
 export function prometheusText(stats: TransactionStats): string {
-  const byParticipant = (value: (health: ParticipantHealth) => number) =>
+  const byParticipant = (field: keyof ParticipantHealth) =>
     Object.entries(stats.participants)
       .filter(([, { isUp }]) => isUp !== undefined)
-      .map(([name, health]) => `{participant="${name}"} ${value(health)}`);
+      .map(([name, health]) => `{participant="${name}"} ${Number(health[field])}`);
   const outcomes = (["committed", "aborted", "unknown"] as const).map(
     (outcome) => `{outcome="${outcome}"} ${stats[outcome]}`,
   );
@@ -43,21 +43,9 @@ export function prometheusText(stats: TransactionStats): string {
     metric("retries_total", "Attempts after the first of each run.", [` ${stats.retries}`]),
     metric("recovered_total", "Branches that recovery has ended.", [` ${stats.recovered}`]),
     metric("oldest_in_doubt_seconds", "Age of the oldest branch in doubt.", [` ${stats.oldestInDoubtMs / 1000}`]),
-    metric(
-      "in_doubt",
-      "Branches in doubt.",
-      byParticipant(({ inDoubt }) => inDoubt),
-    ),
-    metric(
-      "undecidable",
-      "Branches in doubt that need an operator.",
-      byParticipant(({ undecidable }) => undecidable),
-    ),
-    metric(
-      "participant_up",
-      "Whether recovery reaches the participant.",
-      byParticipant(({ isUp }) => Number(isUp)),
-    ),
+    metric("in_doubt", "Branches in doubt.", byParticipant("inDoubt")),
+    metric("undecidable", "Branches in doubt that need an operator.", byParticipant("undecidable")),
+    metric("participant_up", "Whether recovery reaches the participant.", byParticipant("isUp")),
   ].join("");
 }
 

@@ -71,7 +71,7 @@ async function run(scenario: Scenario): Promise<Ending> {
   };
   mock.method(JsonClient.prototype, "send", send);
 
-  const transactions = new Transactions({ endpoints: ["node:1"], logger: collecting([]) });
+  const transactions = new Transactions({ endpoints: ["node:1"], logger: collecting([]), retry: true });
   const work = (tx: DistributedTransaction) => Promise.all(["a", "b"].map((name) => tx.http(name).add("")));
   for (let count = 0; count < ahead; count++) transactions.run(work, { timeoutMs: 60_000 }).catch(() => {});
   const running = transactions.commit(work, { ...options, timeoutMs: TIMEOUT_MS }).then(

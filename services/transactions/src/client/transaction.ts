@@ -98,6 +98,8 @@ export interface Job<T> {
     readonly options: unknown;
   }[];
   readonly isStrict: boolean;
+  /** The `retry` option: whether `work` may be called more than once. */
+  readonly mayRepeat: boolean;
   /** Is set when the last attempt has ended. */
   hasEnded?: boolean;
 }
@@ -110,6 +112,8 @@ export interface AttemptOptions {
   readonly limits: BranchLimits;
   readonly readKeys: ReadKeys;
   readonly contender: Contender;
+  /** Looks up the participants that the attempt has missed, and registers those that only the application knows. */
+  readonly refresh: (tx: Transaction) => Promise<unknown>;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
 }
@@ -119,6 +123,8 @@ export interface AttemptOptions {
  * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation costs two new connections.
  */
 const YIELD_MS = 1000;
+/** How often each ORM may be flushed before we assume that their hooks will never stop making changes. */
+const MAX_FLUSHES = 10;
 const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 
 /** @internal */
@@ -139,6 +145,8 @@ export class Transaction<T = unknown> {
   handles: DistributedTransaction | undefined;
   /** The participant names that the attempt has used although they were not registered. */
   missing: readonly string[] = [];
+  /** Whether no attempt may follow this one, because it has called a function that must not be repeated. */
+  isLast = false;
   hasReturned = false;
   /** Whether all further work is refused. */
   isClosed = false;
@@ -151,6 +159,8 @@ export class Transaction<T = unknown> {
    * succeed, even if the application caught that error and threw a different one.
    */
   failedAt: string | undefined;
+  /** The participant at which a statement has waited for a lock until our own limit. */
+  timedOutAt: string | undefined;
   /** Number of nested calls of `run` that are in progress. */
   joinedRuns = 0;
   /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
@@ -168,7 +178,7 @@ export class Transaction<T = unknown> {
     this.job = job;
     this.limits = options.limits;
     this.interrupt = options.interrupt;
-    this.waits = new Waits(options.contender, job.orms.length, options.interrupt);
+    this.waits = new Waits(options.contender, job.mayRepeat && job.orms.length > 1, options.interrupt);
   }
 
   get id(): TxId {
@@ -180,7 +190,7 @@ export class Transaction<T = unknown> {
     return this.named.decider;
   }
 
-  /** Whether the run and this attempt's function have ended. Timers that inherit its async context are then outside it. */
+  /** Whether the run and this attempt's function have ended. Timers that inherit its async context may then use the pools. */
   get isOver(): boolean {
     return this.hasCommitted || (this.job.hasEnded === true && (this.hasReturned || this.hasThrown));
   }
@@ -287,7 +297,9 @@ export class Transaction<T = unknown> {
    * on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
    */
   noteFailure(name: string, error: unknown, waitedMs: number): void {
-    if (isTemporary(error) && (!isLockRefusal(error) || waitedMs >= this.limits.lockMs - 1)) this.failedAt ??= name;
+    if (isLockRefusal(error) && waitedMs < this.limits.lockMs - 1) return;
+    if (isLockRefusal(error)) this.timedOutAt = name;
+    if (isTemporary(error)) this.failedAt ??= name;
   }
 
   checkOpen(): void {
@@ -357,8 +369,10 @@ export class Transaction<T = unknown> {
 
   private async work(handles: DistributedTransaction, resolve: (value: T) => void): Promise<void> {
     try {
+      this.isLast = !this.job.mayRepeat;
       const value = await this.job.work(handles);
       this.checkJoinedRuns();
+      await this.flush(handles);
       this.hasReturned = true;
       this.onAllVotes = () => resolve(value);
       this.worked.resolve();
@@ -367,6 +381,24 @@ export class Transaction<T = unknown> {
     } catch (error) {
       this.hasThrown = true;
       this.onThrown(error);
+    }
+  }
+
+  /**
+   * Flushes the ORMs one after the other, as the last step of the application's function. The hooks of a flush may change
+   * another ORM's entities, so the others are due again, unless it was a repeated flush that found nothing to write.
+   */
+  private async flush(handles: DistributedTransaction): Promise<void> {
+    const all = this.job.orms.filter(({ adapter }) => adapter.flush);
+    const due = new Set(all);
+    let count = 0;
+    for (const orm of due) {
+      this.checkOpen();
+      if (++count > MAX_FLUSHES * all.length)
+        throw new QuorateError("aborted", "nothing was committed: the ORMs' hooks change entities in every flush");
+      const hasWritten = await orm.adapter.flush!(Reflect.get(handles, orm.name));
+      if (hasWritten || count <= all.length) for (const other of all) due.add(other);
+      due.delete(orm);
     }
   }
 
@@ -405,11 +437,15 @@ export class Transaction<T = unknown> {
     name: string,
     ...types: readonly Of[]
   ): Promise<Extract<OpenParticipant, { type: Of }>> {
-    const participant = await this.options.participants.get(name);
-    if (participant === undefined) {
+    const { participants, refresh } = this.options;
+    if (!participants.has(name)) {
       this.missing = [...this.missing, name];
-      throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
+      // Otherwise the list is refreshed between this attempt and the next.
+      if (this.isLast) await refresh(this);
     }
+    const participant = await participants.get(name);
+    if (participant === undefined)
+      throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
     if (types.length > 0 && !types.some((type) => type === participant.type)) {
       throw new ParticipantError(name, `it is of type ${participant.type}, not ${types.join(" or ")}`);
     }

@@ -19,7 +19,7 @@ before(async () => {
     const registration = { name, type: "http", url: account.url, secret: "" } as const;
     assert.deepEqual(await manager.server.register(registration), { warnings: [] });
   }
-  transactions = new Transactions({ endpoints: [manager.endpoint], logger: collecting([]) });
+  transactions = new Transactions({ endpoints: [manager.endpoint], logger: collecting([]), retry: true });
 });
 
 beforeEach(() => {

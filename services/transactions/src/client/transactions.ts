@@ -61,6 +61,8 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
    * write would commit alone. Reads are refused too, so this suits tests. Default false.
    */
   readonly strict?: boolean | undefined;
+  /** The default for the `retry` option of `run`. Set it only if all your functions are safe to repeat. Default false. */
+  readonly retry?: boolean | undefined;
   /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
   readonly endpoints?: readonly string[] | undefined;
   /** Certificates, if the nodes at `endpoints` use TLS. A database's TLS settings belong in its URL. */
@@ -80,6 +82,7 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
 const OPTIONS: OptionNames<TransactionsOptions> = {
   participants: true,
   strict: true,
+  retry: true,
   endpoints: true,
   tls: true,
   connections: true,
@@ -96,6 +99,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
   private readonly withoutCluster: WithoutCluster;
   private readonly adapters = new Map<string, Adapter<unknown, unknown>>();
   private readonly isStrict: boolean;
+  private readonly mayRepeat: boolean;
   /** The calls in progress, which `close` waits for, each with the object that stops it. */
   private readonly calls = new Roster<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
   private readonly timers = new ExpiringTimers();
@@ -124,6 +128,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
         this.adapters.set(name, address.orm.adapter as Adapter<unknown, unknown>);
     }
     this.isStrict = options.strict ?? false;
+    this.mayRepeat = options.retry ?? false;
     this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
     this.withoutCluster = new WithoutCluster(own, connections, logger);
     const counts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
@@ -158,8 +163,8 @@ export class Transactions<Participants extends Addresses = Addresses> {
 
   /**
    * Opens a transaction of your ORM in each database, calls `work` with their handles, and commits all of them or none. A query
-   * that does not use a handle is no part of the transaction. After a participant's conflict or lost connection,
-   * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction,
+   * that does not use a handle is no part of the transaction. `work` is called at most once, unless you pass `retry`.
+   * Put side effects such as mail into {@link afterCommit}. A call within another `run` joins that transaction,
    * and commits with it. If it fails, the outer run cannot commit either.
    *
    * @returns The result of `work`, once the transaction has committed.
@@ -192,7 +197,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
     const job = this.jobOf(work, options);
     const outer = this.ownAttempt(job.outer);
     // A nested call is accepted even during `close`, which waits for the outer run.
-    return !outer || outer.isOver ? (await this.start(job, options)).value : joinRun(outer, job, options);
+    return !outer || outer.hasCommitted ? (await this.start(job, options)).value : joinRun(outer, job, options);
   }
 
   /**
@@ -308,7 +313,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
   /** @throws TypeError or RangeError for an invalid argument of `run`, or QuorateError `cancelled` */
   private jobOf<T>(work: (tx: never) => PromiseLike<T>, options: TransactionRunOptions & OrmOptions): Job<T> {
     checkRun(work, options);
-    const { using = [...this.adapters.keys()], with: given = {} } = options;
+    const { using = [...this.adapters.keys()], with: given = {}, retry: mayRepeat = this.mayRepeat } = options;
     if (!Array.isArray(using)) throw new TypeError("using must be a list of the names of databases");
     if (typeof given !== "object") throw new TypeError("with must be an object that has options for each database");
     const own = new Map(Object.entries(given));
@@ -318,12 +323,14 @@ export class Transactions<Participants extends Addresses = Addresses> {
     const orms = used.map(([name, adapter]) => ({ name, adapter, options: own.get(name) }));
     const unused = [...own.keys()].find((name) => !using.includes(name));
     if (unused !== undefined) throw new TypeError(`with names ${unused}, which is no database that this run uses`);
-    // The hooks that an ORM calls after its commit or rollback are outside their run.
+    // The hooks that an ORM calls after its commit or rollback are outside their run. The tasks of a failed attempt are
+    // not, because their nested runs would commit a part of its work.
     const { tx, enlistment } = scopes.getStore() ?? {};
-    const outer = tx instanceof Transaction ? (tx.isOver || enlistment?.isAnswered ? tx.job.outer : tx) : undefined;
+    const outer =
+      tx instanceof Transaction ? (tx.hasCommitted || enlistment?.isAnswered ? tx.job.outer : tx) : undefined;
     const outside = outer?.job.outside ?? captureContext();
     // The cast is safe because the function gets a handle for each of these ORMs.
-    return { owner: this, outer, outside, work: work as Job<T>["work"], orms, isStrict: this.isStrict };
+    return { owner: this, outer, outside, work: work as Job<T>["work"], orms, isStrict: this.isStrict, mayRepeat };
   }
 
   private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {
@@ -397,6 +404,7 @@ function checkOptions(options: TransactionsOptions): void {
     throw new TypeError('endpoints must be a list of addresses, such as ["10.0.0.1:7500"]');
   }
   if (typeof (options.strict ?? false) !== "boolean") throw new TypeError("strict must be true or false");
+  if (typeof (options.retry ?? false) !== "boolean") throw new TypeError("retry must be true or false");
   checkTls(tls);
   if (tls !== undefined && endpoints === undefined) {
     throw new TypeError("tls is for the nodes at endpoints; a database's TLS settings belong in its URL");

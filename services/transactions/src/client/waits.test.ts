@@ -10,7 +10,7 @@ function timers(): number {
 }
 
 test("a statement that never ends leaves no timer behind once its attempt is over", () => {
-  const waits = new Waits(new Contender(new Contention()), 2, assert.fail);
+  const waits = new Waits(new Contender(new Contention()), true, assert.fail);
   const before = timers();
   waits.start({} as Database, {} as DatabaseBranch);
   assert.equal(timers(), before + 1);

@@ -11,9 +11,9 @@
  * does not starve.
  *
  * Waits for connections cannot close a cycle, because each attempt takes its connections before its first lock, in the
- * order of the databases' names.
+ * order of `participants`.
  *
- * Waits without a label, such as those of a deferred constraint, are still ended by the lock timeout.
+ * Only runs with `retry` take part. Waits without a label, such as those of other runs, end at the lock timeout.
  */
 
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
@@ -48,8 +48,8 @@ interface Wait {
 /** Watches one attempt's statements, and makes the attempt yield if they may be part of a deadlock. */
 export class Waits {
   /**
-   * The comment in front of the attempt's statements, which tells others its age. It is empty for an attempt with only one
-   * database, which cannot close a cycle across databases.
+   * The comment in front of the attempt's statements, which tells others its age. It is empty for an attempt that never
+   * yields, because it cannot be repeated or has only one database. Such an attempt sends no probes either.
    */
   readonly label: string;
   private readonly onYield: (error: Yielded) => void;
@@ -59,9 +59,9 @@ export class Waits {
   private readonly probed = new Set<DatabaseBranch>();
 
   /** @param onYield - Is called when the attempt must roll back to break a possible deadlock. */
-  constructor(run: Contender, databases: number, onYield: (error: Yielded) => void) {
+  constructor(run: Contender, mayYield: boolean, onYield: (error: Yielded) => void) {
     this.run = run;
-    this.label = databases > 1 ? labelOf(run.timestamp, ++run.attempts) : "";
+    this.label = mayYield ? labelOf(run.timestamp, ++run.attempts) : "";
     this.onYield = onYield;
   }
 

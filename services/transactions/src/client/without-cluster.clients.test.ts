@@ -40,7 +40,7 @@ function counts(...urls: readonly string[]): Promise<readonly number[]> {
 }
 
 function open(t: TestContext, participants: Record<string, string>, options: TransactionsOptions = {}): PooledClient {
-  const transactions = new PooledClient(participants, options);
+  const transactions = new PooledClient(participants, { retry: true, ...options });
   t.after(() => transactions.close());
   return transactions;
 }

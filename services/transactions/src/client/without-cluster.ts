@@ -3,7 +3,7 @@
  * takes part in recovery.
  *
  * A branch's name includes the deciding database, and MariaDB needs that name before the first query. So the deciding
- * database is chosen before the first branch begins. If the choice turns out to be wrong, the work runs again with
+ * database is chosen before the first branch begins. If the choice turns out to be wrong, a run with `retry` tries
  * another database.
  */
 
@@ -108,7 +108,7 @@ export class WithoutCluster implements Coordination {
     const { deadlineMs, decidedBy, stop } = plan;
     const { directory } = this;
     const names = decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
-    if (decidedBy !== undefined && !this.isDatabase(decidedBy)) {
+    if (decidedBy !== undefined && !directory.databases.some(({ name }) => name === decidedBy)) {
       throw new TypeError(`${decidedBy} cannot decide: decidedBy must name a database in participants`);
     }
     if (names.every((name) => directory.known(name) !== undefined)) return this.begun(plan);
@@ -211,10 +211,6 @@ export class WithoutCluster implements Coordination {
       return (!known.canPrepare ? 0 : type === "postgres" ? 1 : 2) + (used.includes(name) ? 0 : 3);
     };
     return directory.databases.reduce((best, each) => (rank(each) < rank(best) ? each : best)).name;
-  }
-
-  private isDatabase(name: string): boolean {
-    return this.directory.databases.some((each) => each.name === name);
   }
 }
 

@@ -26,7 +26,7 @@ before(async () => {
 after(() => Promise.all([own, other, alice, bob].map((each) => each.stop())));
 
 function connect(t: TestContext, ...managers: readonly Manager[]): Transactions {
-  const transactions = new Transactions({ endpoints: managers.map(({ endpoint }) => endpoint) });
+  const transactions = new Transactions({ endpoints: managers.map(({ endpoint }) => endpoint), retry: true });
   t.after(() => transactions.close());
   alice.balance = 0;
   bob.balance = 0;

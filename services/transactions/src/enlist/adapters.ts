@@ -6,7 +6,6 @@
 import { MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 import { checkOptionNames } from "@quorate/kernel";
 
-import { type EntityManager, onInstance, watchEntities } from "./entities.ts";
 import { type Open, Orm, type Work } from "./orm.ts";
 import { driverLender, ormLender } from "./pools.ts";
 
@@ -43,7 +42,6 @@ interface TypeOrmSource<Handle, Level> {
 
 interface SequelizeInstance<Handle, Options> {
   readonly connectionManager: object;
-  addHook(type: "beforeSave" | "beforeDestroy" | "beforeRestore", hook: (instance: object) => void): unknown;
   transaction(options: object, work: Work<NoInfer<Handle>>): Promise<unknown>;
   transaction(options?: Options): Promise<Handle>;
 }
@@ -55,7 +53,8 @@ interface KyselyBuilder<Handle> {
 }
 
 interface MikroManager {
-  getContext(validate: false): unknown;
+  flush(): Promise<void>;
+  getEventManager(): { registerSubscriber(subscriber: object): void };
   transactional(work: never, options?: object): Promise<unknown>;
   getConnection(type: "write"): { getNativeClient(): Promise<unknown> };
 }
@@ -179,7 +178,6 @@ export function fromKnex<Handle, Options>(knex: {
 export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Handle, Options>): Orm<Handle, Options> {
   const { connectionManager: manager } = sequelize;
   const lender = ormLender("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
-  for (const type of ["beforeSave", "beforeDestroy", "beforeRestore"] as const) sequelize.addHook(type, onInstance);
   return new Orm({
     lender: () => lender,
     open: (work, options) => sequelize.transaction({ ...options }, work),
@@ -189,7 +187,7 @@ export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Hand
 }
 
 /**
- * Enlists MikroORM. The handle and the options are those of `em.transactional`.
+ * Enlists MikroORM. The handle and the options are those of `em.transactional`. With `retry`, `clear` is always true.
  * @param pool - Needed only if you gave MikroORM a dialect with a pool of your own.
  * @example
  * const orders = { url, orm: fromMikroOrm(orm) };
@@ -201,10 +199,25 @@ export function fromMikroOrm<Manager extends MikroManager>(
   return new Orm({
     lender: async () => driverLender("fromMikroOrm", pool ?? (await orm.em.getConnection("write").getNativeClient())),
     open(work, options) {
-      const request: EntityManager = Object(orm.em.getContext(false));
-      const watched = (fork: Manager & EntityManager) => (watchEntities(fork, request), work(fork));
+      const flushedWork = async (fork: Manager): Promise<void> => {
+        await work(fork);
+        // The run has flushed. Skip the flush that follows, whose hooks would be outside the other databases' transactions.
+        fork.flush = async () => void Reflect.deleteProperty(fork, "flush");
+      };
       // The cast is safe because a fork has its parent's type.
-      return orm.em.transactional(watched as never, { ...options });
+      return orm.em.transactional(flushedWork as never, { ...options });
+    },
+    async flush(handle) {
+      const fork: Manager = Object(handle);
+      let changes = 0;
+      const afterFlush = ({ uow }: { uow: { getChangeSets(): unknown[] } }) => (changes += uow.getChangeSets().length);
+      fork.getEventManager().registerSubscriber({ afterFlush });
+      await fork.flush();
+      return changes > 0;
+    },
+    optionsForRetry(options) {
+      if (member(options, "clear") === false) throw new TypeError("retry cannot be combined with clear: false");
+      return { ...Object(options), clear: true };
     },
   });
 }

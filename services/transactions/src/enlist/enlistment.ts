@@ -29,7 +29,7 @@ const ENDED_EARLY =
 
 /** What an enlistment uses of the class `Transaction`, which describes these members. */
 interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAborted" | "isOver", boolean>> {
-  readonly job: { readonly isStrict: boolean };
+  readonly job: { readonly isStrict: boolean; readonly mayRepeat: boolean };
   readonly enlistments: readonly Enlistment[];
   readonly limits: BranchLimits;
   readonly waits: Waits;
@@ -142,7 +142,10 @@ export class Enlistment implements LeaseHolder {
       if (adapter.votesEarly) await this.vote();
     };
     try {
-      await adapter.open(work, options);
+      await adapter.open(
+        work,
+        tx.job.mayRepeat && adapter.optionsForRetry ? adapter.optionsForRetry(options) : options,
+      );
       if (this.state !== "voted") this.failWith(this.state === "opening" ? NO_BEGIN : ENDED_EARLY);
     } catch (error) {
       tx.onThrown(error);

@@ -11,6 +11,10 @@ export interface Adapter<Handle, Options> {
   /** Finds the ORM's pool. Each attempt asks again, because an ORM may create its pool late, or replace it. */
   lender(): Lender | Promise<Lender>;
   readonly open: Open<Handle, Options>;
+  /** Writes the changes that the ORM has kept in memory, and resolves to whether there were any. */
+  readonly flush?: (handle: unknown) => Promise<boolean>;
+  /** Adds the options that keep an attempt from inheriting the entities of an earlier one. */
+  readonly optionsForRetry?: (options: unknown) => object;
   /** Whether queries find their transaction through the async context, and use the pool if there is none. */
   readonly isAmbient?: boolean;
   /** Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that failed. */
@@ -40,7 +44,7 @@ export class Orm<out Handle = unknown, in Options = never> {
   /**
    * Lets another library open the transaction on the same pool, such as one that provides `@Transactional()`.
    * @param open - Must begin a new transaction, call `work` with its handle, and end the transaction when `work` has ended.
-   * @throws TypeError unless `open` is a function
+   * @throws TypeError unless `open` is a function, and for MikroORM
    * @example
    * fromTypeOrm(dataSource).openWith((work) => txHost.withTransaction(() => work(txHost.tx)));
    */
@@ -48,6 +52,7 @@ export class Orm<out Handle = unknown, in Options = never> {
     open: Open<OwnHandle, OwnOptions>,
   ): Orm<NoInfer<OwnHandle>, NoInfer<OwnOptions>> {
     if (typeof open !== "function") throw new TypeError("openWith needs a function that opens a transaction");
+    if (this.adapter.flush) throw new TypeError("MikroORM needs no openWith: its own @Transactional() joins a run");
     return new Orm({ ...this.adapter, open, isAmbient: true });
   }
 }

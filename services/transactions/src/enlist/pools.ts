@@ -12,13 +12,8 @@ type Method = (...args: unknown[]) => unknown;
 export type Lender = Record<string, Method>;
 
 /** Tells a pool on whose behalf it is called. */
-export interface Scope {
-  readonly tx: {
-    readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[];
-    readonly job: object;
-    readonly decided: { readonly promise: Promise<void> };
-    interrupt(reason: unknown): void;
-  };
+interface Scope {
+  readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
   readonly enlistment?: {
     readonly isAnswered: boolean;

@@ -56,7 +56,7 @@ function barrier(count: number): () => Promise<void> {
 
 /** Opens a new client. Clients share no state, so they behave like separate processes. */
 function openClient(t: TestContext, options: Options = {}): PooledClient {
-  const client = new PooledClient(options.participants ?? addresses, options);
+  const client = new PooledClient(options.participants ?? addresses, { retry: true, ...options });
   t.after(() => client.close());
   return client;
 }
@@ -105,6 +105,14 @@ for (const mode of ["without a cluster", "with a cluster"]) {
       },
     );
   }
+
+  test(`${mode} and without retry, callers queue for hot rows, with keys and when serializable`, BOUNDED, async (t) => {
+    const client = newClient(t, { retry: false });
+    const times = (options: object) =>
+      Promise.all(Array.from({ length: 12 }, () => client.run(adding("m", "a"), { ...PATIENT, ...options })));
+    for (const options of [{}, { isolation: "serializable" }, { key: `once ${mode}` }]) await times(options);
+    assert.deepEqual(await amounts("a", "m"), [25, 25]);
+  });
 
   for (const connections of [20, 2]) {
     test(`${mode}, callers with opposite lock orders all commit on ${connections} connections`, BOUNDED, async (t) => {

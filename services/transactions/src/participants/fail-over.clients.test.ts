@@ -29,7 +29,10 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new PooledClient<Orders>({ orders: addressOf(server) }, { endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Orders>(
+    { orders: addressOf(server) },
+    { endpoints: [manager.endpoint], retry: true },
+  );
 });
 
 after(async () => {

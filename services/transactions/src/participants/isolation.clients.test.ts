@@ -35,7 +35,7 @@ let transactions: PooledClient;
 
 afterEach(() => transactions.close());
 beforeEach(async () => {
-  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint] });
+  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint], retry: true });
   await transactions.run(async (tx) => {
     for (const name of ["a", "b", "m"]) {
       await query(tx, name, "DELETE FROM items");
@@ -153,7 +153,7 @@ test("the option serializable keeps its level in MariaDB, and no other value is 
 /** Two clients, which share nothing. */
 function clientsOf(t: TestContext, endpoints?: readonly string[]): readonly PooledClient[] {
   return Array.from({ length: 2 }, () => {
-    const client = new PooledClient(addresses, { endpoints });
+    const client = new PooledClient(addresses, { endpoints, retry: true });
     t.after(() => client.close());
     return client;
   });

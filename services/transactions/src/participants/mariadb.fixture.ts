@@ -34,7 +34,7 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "stock", type: "mariadb", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint], retry: true });
   participant = new MariaDbParticipant({ name: "stock", url, password, connections: 4 });
   await connectAdmin();
   await admin.query("CREATE TABLE items (name varchar(20) PRIMARY KEY, count int) ENGINE=InnoDB");

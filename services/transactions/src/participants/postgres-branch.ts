@@ -192,7 +192,7 @@ function timeoutMsOf(shown: string): number {
 export function obstacleToPrepare(error: unknown): string | undefined {
   const { code, routine = "", message } = Object(error);
   if (code === "55000" && routine === "MarkAsPreparing") {
-    return `prepared transactions are off, and only the deciding database works without them: ${ENABLE_PREPARED}`;
+    return `prepared transactions are off, and only the deciding database works without them: ${ENABLE_PREPARED}, or name this database in decidedBy`;
   }
   if (code !== "0A000" || !/Prepare/.test(routine)) return undefined;
   return `${message}, which only the deciding database may do: name it in decidedBy, and move such work of other databases out of the transaction`;

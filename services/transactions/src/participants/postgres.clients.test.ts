@@ -30,7 +30,10 @@ before(async () => {
   const { url, password } = server;
   assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
   assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new PooledClient<Orders>({ orders: addressOf(server) }, { endpoints: [manager.endpoint] });
+  transactions = new PooledClient<Orders>(
+    { orders: addressOf(server) },
+    { endpoints: [manager.endpoint], retry: true },
+  );
   participant = new PostgresParticipant({ name: "orders", url, password, connections: 4 });
   await query("CREATE TABLE items (name text PRIMARY KEY, count int)");
 });

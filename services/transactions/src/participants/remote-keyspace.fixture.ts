@@ -106,7 +106,7 @@ export function connect(
   home: { readonly endpoint: string },
   participants: TransactionsOptions["participants"] = {},
 ): Transactions {
-  const transactions = new Transactions({ endpoints: [home.endpoint], participants });
+  const transactions = new Transactions({ endpoints: [home.endpoint], participants, retry: true });
   t.after(() => transactions.close());
   return transactions;
 }

@@ -118,7 +118,7 @@ test("a client skips nodes of both clusters that have not started the service ye
   assert.equal(await register(home, addressOf(starting, far)), "");
   starting.cluster = undefined;
   for (const work of [read, write]) {
-    const transactions = new Transactions({ endpoints: [starting.endpoint, home.endpoint] });
+    const transactions = new Transactions({ endpoints: [starting.endpoint, home.endpoint], retry: true });
     t.after(() => transactions.close());
     await transactions.run<unknown>(work);
   }
