@@ -168,7 +168,12 @@ const WITH_SQL = {
       };
       // At its default level, MariaDB from 11.6 on fails this program in ordinary transactions too.
       const options = { with: { stock: app.stock.options({ isolationLevel: "read committed" }) } };
-      await Promise.all(range(10).flatMap((id) => [app.run((tx) => place(tx, id), options), add(app[name].root())]));
+      await Promise.all(
+        range(10).flatMap((id) => [
+          app.run((tx) => place(tx, id), { ...options, retry: id < 5 }),
+          add(app[name].root()),
+        ]),
+      );
       assert.deepEqual(await rows(name, "SELECT n FROM hot"), [{ n: 20 }]);
     }
     assert.equal(app.transactions.stats().retries, 0);
@@ -182,7 +187,7 @@ const WITH_SQL = {
         await holds[1].promise;
         await app[order[1 - index]].insert(tx[order[1 - index]], id);
       };
-      const start = (index) => app.run((tx) => work(tx, index), { timeoutMs: 3_600_000, retry: true });
+      const start = (index) => app.run((tx) => work(tx, index), { timeoutMs: 3_600_000 });
       // The younger one gives way, and then finds the older one's rows.
       await Promise.all([
         start(0),
@@ -200,14 +205,13 @@ const WITH_SQL = {
     for (const sql of ["BEGIN", `INSERT INTO items (id) VALUES ${range(50).map((id) => `(${id + 2})`)}`])
       await rival.query(sql);
     let end;
-    const work = async (tx) => {
+    await run(async (tx) => {
       await end;
       await both(tx, 1);
       end ??= rival.query("INSERT INTO items (id) VALUES (1)").then(() => rival.query("ROLLBACK"));
       await stock.nested(tx.stock, (inner) => stock.insert(inner, 2)).catch(() => {});
       await stock.insert(tx.stock, 3).catch(() => {});
-    };
-    await run(work, { retry: true });
+    });
     rival.release();
     await assertItems([1], [1, 2, 3]);
   },
@@ -216,7 +220,7 @@ const WITH_SQL = {
       const abort = new AbortController();
       let task;
       const work = (tx) => (task = app.both(tx, 1).then(() => app[name].raw(tx[name], SLEEP[name])));
-      const rejected = assert.rejects(app.run(work, { signal: abort.signal, retry: true }), { code: "cancelled" });
+      const rejected = assert.rejects(app.run(work, { signal: abort.signal }), { code: "cancelled" });
       await untilRunning(name, SLEEP[name]);
       abort.abort();
       await rejected;
@@ -229,7 +233,7 @@ const WITH_SQL = {
     for (const id of range(4)) {
       const name = NAMES[id % 2];
       let calls = 0;
-      const work = async (tx) => {
+      await app.run(async (tx) => {
         const [{ pid }] = await app[name].raw(
           tx[name],
           `SELECT ${id % 2 ? "connection_id" : "pg_backend_pid"}() AS pid`,
@@ -238,8 +242,7 @@ const WITH_SQL = {
         if (calls++ === 0) await rows(name, id % 2 ? `KILL ${pid}` : `SELECT pg_terminate_backend(${pid})`);
         await setTimeout(30);
         if (id < 2) await app.both(tx, id);
-      };
-      await app.run(work, { retry: true });
+      });
     }
     await assertItems(range(4));
   },
@@ -420,7 +423,7 @@ for (const title of Object.keys(ORMS)) {
   describe(title, () => {
     for (const [fact, check] of Object.entries({ ...FOR_ALL, ...(title !== "Prisma 8" && WITH_SQL), ...OWN[title] })) {
       test(fact, { timeout: 120_000 }, async (t) => {
-        const app = await application(title);
+        const app = await application(title, { retry: true });
         await check(app, t).finally(app.close);
       });
     }

@@ -142,7 +142,7 @@ test("a session's stricter lock timeout holds, and a laxer one is shortened", as
     (await tx.orders.query("SELECT setting::int / 1000 AS s FROM pg_settings WHERE name = 'lock_timeout'")).rows[0].s,
     (await tx.stock.query("SELECT @@innodb_lock_wait_timeout AS s"))[0][0].s,
   ];
-  assert.ok((await run(read)).every((seconds) => seconds > 2 && seconds <= 30));
+  assert.ok((await run(read, { retry: true })).every((seconds) => seconds > 2 && seconds <= 30));
   await Promise.all([orders.query("SET lock_timeout = 2000"), stock.query("SET innodb_lock_wait_timeout = 2")]);
   assert.deepEqual(await run(read), [2, 2]);
 });
@@ -158,7 +158,7 @@ test("the drivers' options do not disturb our statements, and prepared statement
       await new Promise((resolve) => tx.orders.query({ name: "add", values: [index + 2] }, resolve));
       for (const id of [index, index + 2]) await tx.stock.execute(insert(":id"), { id });
     };
-    await run(work, { decidedBy });
+    await run(work, { decidedBy, retry: true });
   }
   await assertItems(range(4));
   assert.deepEqual(await count(), before);

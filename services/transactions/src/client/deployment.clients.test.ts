@@ -22,7 +22,7 @@ const { a, m } = addresses;
 let lastId = 0;
 
 function open(t: TestContext, options: TransactionsOptions<Record<string, string>>): PooledClient {
-  const transactions = new PooledClient(options.participants!, options);
+  const transactions = new PooledClient(options.participants!, { retry: true, ...options });
   t.after(() => transactions.close());
   return transactions;
 }
@@ -178,4 +178,17 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   const administration = new Administration({ a, m });
   t.after(() => administration.close());
   assert.equal((await administration.list()).transactions.find((each) => each.tx === tx)?.state, "undecidable");
+});
+
+test("while the cluster is down, a run without retry calls its function only if it opens one database", async (t) => {
+  const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"], retry: false });
+  await transactions.run(insertInto("a"), { using: ["a"] });
+  await assert.rejects(
+    transactions.run(() => assert.fail(), { timeoutMs: 1000 }),
+    /no node answers/,
+  );
+  await assert.rejects(
+    transactions.run((tx) => tx.keyspace("etcd").get("k"), { using: ["a"] }),
+    /cluster could not answer/,
+  );
 });

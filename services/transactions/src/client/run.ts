@@ -3,17 +3,7 @@
  * `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be repeated.
  */
 
-import {
-  atMost,
-  checkCall,
-  hasCode,
-  pause,
-  QuorateError,
-  type Span,
-  startTimer,
-  traced,
-  waitFor,
-} from "@quorate/calls";
+import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
@@ -413,7 +403,6 @@ export class Run<T> {
       return new TransactionAborted(tx.id, "unavailable", "");
     // A TypeError before the work reports an option that does not fit the participants.
     const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
-    if (isCallers && tx?.isLast && !(error instanceof QuorateError)) return error;
     const participant = failedAt(error, progress);
     const reported = isCallers ? error : ownFailure(error, participant);
     return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
@@ -448,6 +437,7 @@ export function checkRun(work: unknown, options: TransactionRunOptions): void {
 /** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */
 function failedAt(error: unknown, { tx, commit }: Progress): string | undefined {
   if (error instanceof ParticipantError) return error.participant;
+  if (tx?.isLast && error === tx.thrown) return undefined;
   return commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined);
 }
 

@@ -440,7 +440,7 @@ export class Transaction<T = unknown> {
     const { participants, refresh } = this.options;
     if (!participants.has(name)) {
       this.missing = [...this.missing, name];
-      // Otherwise the list is refreshed between this attempt and the next.
+      // The participant may be new. If another attempt can follow, the run looks it up before that one instead.
       if (this.isLast) await refresh(this);
     }
     const participant = await participants.get(name);
