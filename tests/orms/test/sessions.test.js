@@ -15,6 +15,7 @@ import { DataSource } from "typeorm";
 
 import {
   assertItems,
+  connect,
   fail,
   FAILURE,
   NAMES,
@@ -141,7 +142,7 @@ test("a session's stricter lock timeout holds, and a laxer one is shortened", as
     (await tx.orders.query("SELECT setting::int / 1000 AS s FROM pg_settings WHERE name = 'lock_timeout'")).rows[0].s,
     (await tx.stock.query("SELECT @@innodb_lock_wait_timeout AS s"))[0][0].s,
   ];
-  assert.ok((await run(read)).every((seconds) => seconds > 2 && seconds <= 30));
+  assert.ok((await run(read, { retry: true })).every((seconds) => seconds > 2 && seconds <= 30));
   await Promise.all([orders.query("SET lock_timeout = 2000"), stock.query("SET innodb_lock_wait_timeout = 2")]);
   assert.deepEqual(await run(read), [2, 2]);
 });
@@ -157,7 +158,7 @@ test("the drivers' options do not disturb our statements, and prepared statement
       await new Promise((resolve) => tx.orders.query({ name: "add", values: [index + 2] }, resolve));
       for (const id of [index, index + 2]) await tx.stock.execute(insert(":id"), { id });
     };
-    await run(work, { decidedBy });
+    await run(work, { decidedBy, retry: true });
   }
   await assertItems(range(4));
   assert.deepEqual(await count(), before);
@@ -267,6 +268,35 @@ test("a socket that a run has opened does not put the callbacks of its later use
     FAILURE,
   );
   await assertItems([1], []);
+});
+
+test("a caller who waits for a run's connection is not called within that run", async (t) => {
+  const { orders, run, transactions } = single(t);
+  const hook = Promise.withResolvers();
+  const onConnect = (_error, _client, release) => (release(), hook.resolve(transactions.afterCommit(() => {})));
+  await assert.rejects(
+    run(() => transactions.outside(() => orders.connect(onConnect)).then(fail)),
+    FAILURE,
+  );
+  await hook.promise;
+});
+
+test("the lock with which a slow commit shows that it is alive does not stay on the session", async (t) => {
+  await setUp("orders", `CREATE TABLE slow (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)`);
+  const rival = await connect("orders");
+  t.after(() => rival.release());
+  await rival.query("BEGIN; INSERT INTO slow VALUES (1)");
+  const named = Promise.withResolvers();
+  const work = (tx) => (named.resolve(tx.id), both(tx, 1).then(() => tx.orders.query("INSERT INTO slow VALUES (1)")));
+  const running = single(t).run(work, { decidedBy: "stock" });
+  const id = await named.promise;
+  const isClaimed = async () =>
+    (await rows("stock", `SELECT coalesce(IS_USED_LOCK('${id}'), IS_USED_LOCK('${id}.stock')) AS holder`))[0].holder !==
+    null;
+  while (!(await isClaimed()));
+  await rival.query("ROLLBACK");
+  await running;
+  assert.equal(await isClaimed(), false);
 });
 
 test("a run's inserts have one transaction id", async (t) => {
