@@ -271,8 +271,11 @@ export class Database {
       const failure = queryFailure(endpoint, error);
       if (failure instanceof NodeFailure && !failure.stays) {
         // After a failover, the other connections lead to the wrong server too.
-        const idle = this.pools.filter((pool) => isUrgent || !pool.isUrgent).flatMap((pool) => [...pool.idle.keys()]);
-        for (const each of [connection, this.listener, ...idle]) each?.close();
+        connection.close();
+        this.listener?.close();
+        for (const pool of this.pools) {
+          if (isUrgent || !pool.isUrgent) for (const each of pool.idle.keys()) each.close();
+        }
       }
       throw failure;
     }
