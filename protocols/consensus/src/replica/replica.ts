@@ -325,9 +325,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return urgentForm(message, this.log);
   }
 
-  /** Numbers this node's batches from 1 again, in a new session (replica-S2). */
+  /** Starts a new session, whose batches wait until its epoch is on disk (replica-S2). */
   private beginEpoch(ctx: Ctx<L, R>, epoch: number): void {
-    this.outbox = new Outbox();
     this.outbox.epoch = epoch;
     this.isBooted = false;
     this.bootPosition = ctx.persist({ type: "boot", epoch });
@@ -565,6 +564,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     for (const id of outbox.clear(ctx.self)) ctx.replyEagerly(id, { type: "sessionLost" });
     // The leader's answers to these requests would name the old epoch, and be ignored.
     this.leaderRequests.abandon(ctx, this.leader);
+    this.outbox = new Outbox();
     this.beginEpoch(ctx, Math.max(epoch, recorded) + 1);
   }
 
