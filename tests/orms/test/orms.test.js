@@ -168,7 +168,12 @@ const WITH_SQL = {
       };
       // At its default level, MariaDB from 11.6 on fails this program in ordinary transactions too.
       const options = { with: { stock: app.stock.options({ isolationLevel: "read committed" }) } };
-      await Promise.all(range(10).flatMap((id) => [app.run((tx) => place(tx, id), options), add(app[name].root())]));
+      await Promise.all(
+        range(10).flatMap((id) => [
+          app.run((tx) => place(tx, id), { ...options, retry: id < 5 }),
+          add(app[name].root()),
+        ]),
+      );
       assert.deepEqual(await rows(name, "SELECT n FROM hot"), [{ n: 20 }]);
     }
     assert.equal(app.transactions.stats().retries, 0);
@@ -418,7 +423,7 @@ for (const title of Object.keys(ORMS)) {
   describe(title, () => {
     for (const [fact, check] of Object.entries({ ...FOR_ALL, ...(title !== "Prisma 8" && WITH_SQL), ...OWN[title] })) {
       test(fact, { timeout: 120_000 }, async (t) => {
-        const app = await application(title);
+        const app = await application(title, { retry: true });
         await check(app, t).finally(app.close);
       });
     }
