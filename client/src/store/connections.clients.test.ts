@@ -5,6 +5,8 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { inspect } from "node:util";
 
+import { serversAt } from "@quorate/postgres";
+import { Database } from "@quorate/postgres/database";
 import { Authority } from "@quorate/testkit/authority";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -13,6 +15,7 @@ import pg from "pg";
 
 import { connect } from "../index.ts";
 import { RecordingLogger } from "../suites/logger.fixture.ts";
+import { CLIENT_TABLES } from "./postgres-tables.ts";
 import {
   behindProxy,
   fence,
@@ -239,6 +242,46 @@ for (const [state, setting] of [
     await lock.release();
   });
 }
+
+test("with several hosts, a failed write does not draw locks away from their connection", async (t) => {
+  const { address, name, server } = await start(t);
+  const { proxy } = await behindProxy(t, address);
+  await using q = connect(withHost(address, proxy.address, new URL(address).host));
+  await q.lock("job", async () => {
+    await q.get("a");
+    await server.sql(`ALTER DATABASE ${name} CONNECTION LIMIT 0`);
+    proxy.loseRequest("'commit'");
+    await assert.rejects(q.put("a", "1"), { outcome: "unknown" });
+    assert.ok(await isFree(q, "other"));
+  });
+});
+
+test("with several hosts, an urgent query that meets contention is left to its caller to repeat", async (t) => {
+  const { address } = await start(t);
+  const database = new Database(
+    serversAt(withHost(address, new URL(address).host, "localhost:1")),
+    CLIENT_TABLES,
+    5000,
+  );
+  atEnd(t, () => database.close());
+  const onSend = t.mock.fn();
+  const query = database.query("DO $$ BEGIN RAISE lock_not_available; END $$", {
+    effect: "once",
+    isUrgent: true,
+    onSend,
+  });
+  await assert.rejects(query, { code: "unavailable", outcome: "never" });
+  assert.equal(onSend.mock.callCount(), 1);
+});
+
+test("after one half-open connection has failed a write, the next write uses none of the others", async (t) => {
+  const { client, proxy } = await behindProxy(t, (await start(t)).address);
+  const q = client({ timeoutMs: 3000 });
+  await Promise.all(["a", "b", "c"].map((key) => q.get(key, { timeoutMs: 20_000 })));
+  proxy.hang();
+  await assert.rejects(q.put("a", "1"), { outcome: "unknown" });
+  await q.put("a", "2", { timeoutMs: 10_000 });
+});
 
 test("a large batch of cancelled calls leaves its queue in several requests", async (t) => {
   const q = (await start(t)).client();

@@ -82,6 +82,8 @@ export class Database {
   private readonly pools: Pool[] = [];
   /** Whether a query has succeeded. Tables that are missing after that may be in the middle of a restore, which creating them would break. */
   private hasSeenTables = false;
+  /** The pool that has served the latest successful urgent query. */
+  private dedicated: Pool | undefined;
   private listener: Connection | undefined;
   /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
   private failure: string | undefined;
@@ -125,11 +127,15 @@ export class Database {
         const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
         this.failure = undefined;
         this.hasSeenTables = true;
+        if (isUrgent) this.dedicated = pool;
         return answer;
       } catch (error) {
         if (!(error instanceof NodeFailure)) throw error;
         this.failure = error.message;
-        throw isUrgent ? new NodeFailure(error.type, error.message, { stays: error.stays, isFinal: true }) : error;
+        if (!isUrgent) throw error;
+        // A retry within this query would go to whichever server the other queries have moved to meanwhile.
+        if (error.stays) throw new QuorateError("unavailable", error.message);
+        throw new NodeFailure(error.type, error.message, { isFinal: true });
       } finally {
         if (limit !== undefined) limit.failure = this.failure;
         if (connection !== undefined) addIdle(pool, connection);
@@ -143,6 +149,7 @@ export class Database {
     }
     try {
       limit?.signal.throwIfAborted();
+      if (isUrgent) this.returnToDedicated();
       return await this.failover.run(attempt, { effect, deadline, isBackground, signal });
     } finally {
       if (!isUrgent) this.turns.end();
@@ -176,6 +183,16 @@ export class Database {
     this.failover.close();
     for (const { waiters } of this.pools) for (const end of waiters) end();
     for (const connection of this.connections) connection.close();
+  }
+
+  /**
+   * Goes back to the dedicated connection's server, as long as that connection is open. Another query may have left that server only
+   * because its own connection or login has failed, which must not cost the client its locks.
+   */
+  private returnToDedicated(): void {
+    const { dedicated, failover } = this;
+    if (dedicated === undefined || dedicated.idle.size === 0 || dedicated.endpoint === failover.current) return;
+    failover.prefer(failover.endpoints.indexOf(dedicated.endpoint));
   }
 
   /**
