@@ -17,6 +17,14 @@ interface Leave {
   mayBeGone: boolean;
 }
 
+/** What still fits into a request. Each queue subtracts what it adds. */
+export interface Room {
+  /** A number of leaves and joins. A join counts once more for each {@link DIGITS_PER_CHANGE} hexadecimal digits of its value. */
+  changes: number;
+  readonly allowsJoins: boolean;
+}
+
+const DIGITS_PER_CHANGE = 1000;
 /** Without hints, a waiter polls after this many milliseconds for each entry before it. */
 const TURN_MS = 4;
 /** The longest interval between two polls. */
@@ -43,6 +51,14 @@ export class OwnQueue {
     return this.joins.length + this.leaves.size + this.cancels.size > 0;
   }
 
+  get isNeeded(): boolean {
+    return this.hasChanges || this.waiting.size > 0;
+  }
+
+  get hasCancels(): boolean {
+    return this.cancels.size > 0;
+  }
+
   join(join: Join): void {
     this.joins.push(join);
     this.dueAt = 0;
@@ -56,13 +72,19 @@ export class OwnQueue {
 
   /**
    * Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another.
-   * @param mostLeaves - How many entries it may remove. The queue stays due if there are more.
+   * The queue stays due if some of its changes have no room.
    */
-  request(mostLeaves: number): QueueRequest {
-    this.dueAt = this.leaves.size > mostLeaves ? 0 : Infinity;
-    const leave = [...this.leaves.keys()].slice(0, mostLeaves);
+  request(room: Room): QueueRequest {
+    const leave = [...this.leaves.keys()].slice(0, room.changes);
+    room.changes -= leave.length;
+    const join: NewEntry[] = [];
+    for (const { entry } of this.joins) {
+      if (!room.allowsJoins || room.changes <= 0) break;
+      join.push(entry);
+      room.changes -= 1 + Math.floor(entry.value.length / DIGITS_PER_CHANGE);
+    }
+    this.dueAt = leave.length < this.leaves.size || join.length < this.joins.length ? 0 : Infinity;
     const [first] = this.waiting.values();
-    const join = this.joins.map(({ entry }) => entry);
     return { name: this.name, leave, cancel: [...this.cancels], join, waiter: first?.token };
   }
 
@@ -85,13 +107,17 @@ export class OwnQueue {
     if (this.waiting.size > 0) this.dueAt = Math.min(this.dueAt, performance.now() + this.pauseMs(answer, hasHints));
   }
 
-  /** Fails the joins, which their callers repeat with new ids. All removals are sent again. */
-  onFailure(request: QueueRequest, error: unknown, mayBeExecuted: boolean): void {
+  /** Notes what has to be removed after a failed request. The caller must then call {@link failJoins}. */
+  onFailure(request: QueueRequest, mayBeExecuted: boolean): void {
     this.dueAt = 0;
     if (mayBeExecuted) {
       for (const { id } of request.join) this.cancels.add(id);
       for (const id of request.leave) this.leaves.get(id)!.mayBeGone = true;
     }
+  }
+
+  /** Fails all joins, whether or not they were sent. Their callers repeat them with new ids. */
+  failJoins(error: unknown): void {
     for (const { onError } of this.joins.splice(0)) onError(error);
   }
 

@@ -240,20 +240,22 @@ const LOCKS = [
     "queue(request jsonb, failed_over timestamptz) RETURNS json",
     `DECLARE
       wanted bytea := decode(request->>'name', 'hex'); waiter bigint := request->>'waiter';
+      -- Taking a list out of the request copies it, so that must not happen inside the loops.
+      cancels jsonb := request->'cancel'; leaves jsonb := request->'leave'; joins jsonb := request->'join';
       item jsonb; entry record; entry_id uuid; new_ttl interval; new_token bigint; was_valid boolean;
       left_ids uuid[] := '{}'; new_tokens bigint[] := '{}'; holders uuid[] := '{}'; ahead int := 0; due timestamptz;
       -- passed counts the entries before the current one, and rivals those of them for which it has to wait.
       removed int := 0; passed int := 0; passed_exclusive int := 0; rivals int; most_permits bigint;
     BEGIN
       PERFORM pg_advisory_xact_lock(${ADVISORY}, latch(request->>'name'));
-      FOR i IN 0 .. jsonb_array_length(request->'cancel') - 1 LOOP
+      FOR i IN 0 .. jsonb_array_length(cancels) - 1 LOOP
         -- This row belongs to no queue. It occupies the id for a day, so that a late request cannot add the entry.
-        INSERT INTO leases VALUES ((request->'cancel'->>i)::uuid, '0', now(), '1 day', '')
+        INSERT INTO leases VALUES ((cancels->>i)::uuid, '0', now(), '1 day', '')
           ON CONFLICT (id) DO UPDATE SET ttl = '0', name = '';
         removed := removed + 1;
       END LOOP;
-      FOR i IN 0 .. jsonb_array_length(request->'leave') - 1 LOOP
-        entry_id := request->'leave'->>i;
+      FOR i IN 0 .. jsonb_array_length(leaves) - 1 LOOP
+        entry_id := leaves->>i;
         SELECT ttl > '0' INTO was_valid FROM leases WHERE id = entry_id FOR UPDATE SKIP LOCKED;
         IF FOUND THEN
           DELETE FROM leases WHERE id = entry_id;
@@ -265,8 +267,8 @@ const LOCKS = [
         IF was_valid THEN left_ids := left_ids || entry_id; END IF;
         removed := removed + 1;
       END LOOP;
-      FOR i IN 0 .. jsonb_array_length(request->'join') - 1 LOOP
-        item := request->'join'->i;
+      FOR i IN 0 .. jsonb_array_length(joins) - 1 LOOP
+        item := joins->i;
         new_token := NULL;
         new_ttl := (item->>'ttlMs')::bigint * interval '1 ms';
         <<joining>> BEGIN

@@ -4,6 +4,8 @@
  * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so concurrent
  * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
  * renews all leases and asks about all waiting entries. Hints only bring a request forward, so a lost hint costs time and nothing else.
+ *
+ * A request that is too large for its timeout would fail again and again. So each has a limited size, and the rest follows in the next.
  */
 
 import { randomUUID } from "node:crypto";
@@ -20,6 +22,7 @@ import {
   hexOf,
   KEYS_HINT,
   type NewEntry,
+  type QueueRequest,
   type Store,
   type SyncAnswer,
   type SyncRequest,
@@ -38,8 +41,10 @@ const HEARTBEAT_MS = 10_000 / RENEWALS;
 const SWEEP_MS = 60_000;
 /** One request serves at most this many queues, so that it stays short. */
 const MOST_QUEUES = 200;
-/** The queues of one request share this many releases, so that cancelling a large batch cannot make the renewals time out. */
-const MOST_LEAVES = 1000;
+/** The queues of one request share this many leaves and joins. */
+const MOST_CHANGES = 1000;
+/** One request renews at most this many leases. A renewal costs the store less than a change. */
+const MOST_RENEWED = 5000;
 /** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
 const ATTEMPT_MS = { least: 1000, most: 20_000 };
 
@@ -57,6 +62,8 @@ export class Sync {
   private readonly backoff = new Backoff(1, POLL_MS);
   /** The times of the next heartbeat, the next sweep and the next look at the revision, on the clock of `performance.now`. */
   private readonly due = { heartbeat: 0, sweep: 0, keys: 0 };
+  /** The ids that the current heartbeat has yet to renew. The next heartbeat waits for them. */
+  private unrenewed: string[] = [];
   private answeredAt = -Infinity;
   private timer: NodeJS.Timeout | undefined;
   private isRunning = false;
@@ -215,7 +222,7 @@ export class Sync {
   /** Returns when the next request is due. */
   private nextAt(): number {
     const { isWaiting } = this.watches;
-    let at = this.observers.size > 0 ? 0 : Infinity;
+    let at = this.observers.size > 0 || this.unrenewed.length > 0 ? 0 : Infinity;
     if (isWaiting) at = Math.min(at, this.due.keys);
     if (isWaiting || this.kept.size > 0) at = Math.min(at, this.due.heartbeat);
     for (const { dueAt } of this.queues.values()) at = Math.min(at, dueAt);
@@ -225,16 +232,28 @@ export class Sync {
   private request(): SyncRequest {
     const { due } = this;
     const now = performance.now();
-    const [isHeartbeat, sweeps] = [now >= due.heartbeat, now >= due.sweep];
+    const [isHeartbeat, sweeps] = [now >= due.heartbeat && this.unrenewed.length === 0, now >= due.sweep];
     if (isHeartbeat) {
       due.heartbeat = now + Math.min(HEARTBEAT_MS, this.shortestTtlMs() / RENEWALS);
       for (const queue of this.queues.values()) queue.dueAt = 0;
+      this.unrenewed = [...this.kept.keys()];
     }
     if (sweeps) due.sweep = now + SWEEP_MS;
-    const queues = [...this.queues.values()].filter(({ dueAt }) => dueAt <= now).slice(0, MOST_QUEUES);
-    const renew = isHeartbeat ? [...this.kept].filter(([, { validity }]) => validity.isCertain).map(([id]) => id) : [];
-    const requests = queues.map((queue) => queue.request(Math.floor(MOST_LEAVES / queues.length)));
-    return { queues: requests, renew, sweeps, isWatching: this.watches.isWaiting };
+    const renew = this.unrenewed.splice(0, MOST_RENEWED).filter((id) => this.kept.get(id)?.validity.isCertain === true);
+    return { queues: this.queueRequests(now), renew, sweeps, isWatching: this.watches.isWaiting };
+  }
+
+  private queueRequests(now: number): QueueRequest[] {
+    const queues = [...this.queues.values()];
+    // Each unanswered join has to be cancelled. No queue sends a new join until that is done, so however long an outage lasts, there
+    // are never more cancels than one request has joins.
+    const room = { changes: MOST_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
+    const requests: QueueRequest[] = [];
+    for (const queue of queues) {
+      if (requests.length === MOST_QUEUES || room.changes <= 0) break;
+      if (queue.dueAt <= now) requests.push(queue.request(room));
+    }
+    return requests;
   }
 
   private async exchange(request: SyncRequest): Promise<void> {
@@ -277,11 +296,17 @@ export class Sync {
   private onFailure(request: SyncRequest, error: unknown): Promise<void> {
     this.answeredAt = -Infinity;
     this.due.heartbeat = 0;
+    this.unrenewed = [];
     const mayBeExecuted = !(error instanceof QuorateError && error.outcome === "never");
     for (const asked of request.queues) {
       const queue = this.queueOf(asked.name);
-      queue.onFailure(asked, error, mayBeExecuted);
+      queue.onFailure(asked, mayBeExecuted);
       this.moveToBack(queue);
+    }
+    // The joins that had no room in the request fail too. Otherwise they could come up faster than failing requests remove them.
+    for (const queue of this.queues.values()) {
+      queue.failJoins(error);
+      if (!queue.isNeeded) this.queues.delete(queue.name);
     }
     this.watches.wakeAll();
     for (const observer of this.observers) observer(error);
@@ -291,7 +316,7 @@ export class Sync {
   /** Lets other queues go first in the next request, or forgets a queue that needs nothing more. */
   private moveToBack(queue: OwnQueue): void {
     this.queues.delete(queue.name);
-    if (queue.hasChanges || queue.waiting.size > 0) this.queues.set(queue.name, queue);
+    if (queue.isNeeded) this.queues.set(queue.name, queue);
   }
 
   private shortestTtlMs(): number {
