@@ -13,8 +13,7 @@ export interface SchemaOptions {
 
 /**
  * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones that
- * `quorate schema` prints, and are safe to repeat. On PostgreSQL, run them in one transaction, so that instances that
- * migrate at the same time take turns.
+ * `quorate schema` prints, and are safe to repeat. Several instances may send them at once, with or without a transaction.
  * @param part - `client` for `connect`, or `transactions` for `quorate/transactions`.
  * @param url - The database's address. Only its scheme and the database's name matter.
  * @throws TypeError unless `url` is the address of a database on which that part runs

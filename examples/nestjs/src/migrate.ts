@@ -18,7 +18,11 @@ async function migrate(type: "postgres" | "mysql", url: string, own: readonly st
     }
   }
   const database = await new DataSource({ type, url, migrations: [CreateShop1767225600000] }).initialize();
+  // TypeORM takes no lock, so instances that start together would all run the migration. Ours lasts until `destroy`.
+  const session = database.createQueryRunner();
+  await session.query(type === "postgres" ? "SELECT pg_advisory_lock(hashtext('shop'))" : "DO GET_LOCK('shop', 86400)");
   await database.runMigrations();
+  await session.release();
   await database.destroy();
 }
 

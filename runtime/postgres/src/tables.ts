@@ -19,6 +19,8 @@ export interface Tables {
 
 /** The advisory lock with which instances that start together take turns. Its bytes spell "QUOR". */
 const CREATING = 0x51554f52;
+/** The dollar quote around a whole migration. */
+const QUOTE = "$quorate$";
 
 /**
  * Returns the statements that create a part's tables. They are safe to repeat, and fail if the tables have another version.
@@ -62,11 +64,16 @@ export function partStatements(all: readonly Tables[], part: string, url: string
   const tables = all.find((each) => each.part === part);
   // The message does not repeat the part, which may be an address that was given in the wrong place.
   if (tables === undefined) throw new TypeError(`the part must be one of: ${all.map((each) => each.part).join(", ")}`);
-  if (role !== undefined && (typeof role !== "string" || role === ""))
+  if (role !== undefined && (typeof role !== "string" || role === "" || role.includes(QUOTE)))
     throw new TypeError("grant must be the name of a role");
-  if (/^postgres(ql)?:/.test(url)) return tableStatements(tables, role);
+  if (/^postgres(ql)?:/.test(url)) return [asOneStatement(tableStatements(tables, role))];
   if (tables.inMySql !== undefined && /^(mysql|mariadb):/.test(url)) return tables.inMySql(url, role);
   throw new TypeError(
     `only a postgres:${tables.inMySql ? " or mysql:" : ""} database has the tables of the part "${part}"`,
   );
+}
+
+/** One statement holds the advisory lock to its end, even if the migration tool has opened no transaction. */
+function asOneStatement(statements: readonly string[]): string {
+  return `DO ${QUOTE} BEGIN\n${statements.join(";\n")};\nEND ${QUOTE}`;
 }

@@ -25,6 +25,7 @@ import {
   rows,
   setUp,
   SLEEP,
+  STOCK_ADMIN_URL,
   STOCK_URL,
 } from "./databases.js";
 
@@ -347,4 +348,22 @@ test("ORMs with read replicas, with a pool of the application, or with the drive
     await transactions.run(work);
   }
   await assertItems([1, 2, 3]);
+});
+
+test("instances can migrate at once, statement by statement and outside a transaction", async (t) => {
+  for (const name of NAMES) await setUp(name, "CREATE DATABASE fresh");
+  await setUp("stock", "CREATE USER clerk");
+  const [ordersUrl, stockUrl] = [ORDERS_URL, STOCK_ADMIN_URL].map((url) => changed(url, { pathname: "fresh" }));
+  const [orders, stock] = [new pg.Pool({ connectionString: ordersUrl }), mysql.createPool(stockUrl)];
+  t.after(() => Promise.all([orders.end(), stock.end()]));
+  for (const [part, url, pool] of [
+    ["transactions", stockUrl, stock],
+    ["transactions", ordersUrl, orders],
+    ["client", ordersUrl, orders],
+  ]) {
+    const migrate = async () => {
+      for (const sql of schemaStatements(part, url, { grant: "clerk" })) await pool.query(sql);
+    };
+    await Promise.all(range(20).map(migrate));
+  }
 });

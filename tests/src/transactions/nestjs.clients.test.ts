@@ -69,7 +69,8 @@ before(async () => {
   await orders.query(`CREATE ROLE app LOGIN PASSWORD '${postgres.password}'`);
   await stock.query(`CREATE USER app IDENTIFIED BY '${mariadb.password}'`);
   await succeeds(node("node_modules/typescript/bin/tsc"));
-  await succeeds(node("dist/migrate.js", { ORDERS_ADMIN_URL, STOCK_ADMIN_URL }));
+  // Several instances may migrate at once.
+  await Promise.all([1, 2, 3, 4].map(() => succeeds(node("dist/migrate.js", { ORDERS_ADMIN_URL, STOCK_ADMIN_URL }))));
 
   // Another database stands in for the read replica. It has a row of its own, which shows where a query went.
   await orders.query("CREATE DATABASE replica");
