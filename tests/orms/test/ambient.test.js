@@ -57,6 +57,7 @@ async function withTypeOrmTransactional() {
     conflict: () => repositories.orders.query(CONFLICT),
     insert: (name, id) => repositories[name].insert({ id }),
     within,
+    subscribers: app.orders.db.subscribers,
     onRollback: hooked.runOnTransactionRollback,
     onCommit: hooked.runOnTransactionCommit,
   };
@@ -161,6 +162,19 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
     });
   });
 }
+
+test("runOnTransactionCommit is told to use afterCommit for a transaction that is still ending, and that works", async (t) => {
+  const { orms, insert, onCommit, subscribers } = LIBRARIES["typeorm-transactional"];
+  const [transactions, refusal] = [open(orms), Promise.withResolvers()];
+  subscribers.push({ afterTransactionCommit: () => refusal.promise });
+  t.after(() => subscribers.pop());
+  await transactions.run(async () => {
+    onCommit(() => transactions.afterCommit(() => insert("orders", 1)));
+    onCommit(() => refusal.resolve(insert("orders", 2).catch(String)));
+  });
+  assert.match(await refusal.promise, /has ended.*afterCommit/);
+  await assertItems([1], []);
+});
 
 test("with Sequelize's CLS, queries join the run, leave it in `outside`, and are refused after a cancellation", async (t) => {
   // The package cls-hooked is installed with typeorm-transactional.

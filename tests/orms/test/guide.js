@@ -7,8 +7,8 @@ const { exampleOf } = await import(new URL("tests/dist/package/documented-code.j
  * Runs the first block of code below a heading of the guide, and resolves to its constants.
  * @param scope - The names that it expects.
  */
-export async function runGuide(heading, scope = {}) {
-  const code = exampleOf(heading, "docs/guides/transactions-orms.md");
+export async function runGuide(heading, scope = {}, page = "transactions-orms") {
+  const code = exampleOf(heading, `docs/guides/${page}.md`);
   const constants = [...code.matchAll(/^const (\w+)/gm)].map(([, name]) => name);
   const file = new URL(`guide-${randomUUID()}.js`, import.meta.url);
   const start = `const { ORDERS_URL, STOCK_URL } = process.env; const { ${Object.keys(scope).join()} } = globalThis.scope;`;

@@ -18,6 +18,8 @@ const FILES = {
   ambient: "the methods of both libraries for @Transactional() join a run",
   entities: "entities are saved as in an ordinary transaction, also by hooks, and a retry loads them again",
   semantics: "hooks, nested runs and timeouts work within a run",
+  hooks: "an ORM's hook reaches another database through afterCommit, and its errors say so",
+  connections: "a run skips the dead connections of its pools",
   queues: "job queues enqueue atomically with a write to another database",
 };
 

@@ -9,21 +9,23 @@ import { isTemporary } from "../participants/temporary.ts";
 import { TimeLimit } from "../time.ts";
 
 const OUTCOME = "nothing was committed";
-const LONGER = "run it again, or raise timeoutMs";
+const AGAIN = "run it again";
+const LONGER = `${AGAIN}, or raise timeoutMs`;
+export const HOOK_ADVICE = "an ORM's transaction hook must use only its own database: move other work to afterCommit";
 /**
  * Matches the errors that PostgreSQL and MariaDB raise when an existing row prevents the commit decision from being
  * stored.
  */
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
-  conflict: (by) => `another transaction has changed or locked a key of ${by}: pass retry: true, or ${LONGER}`,
+  conflict: (by) => `another transaction has changed or locked a key of ${by}: ${AGAIN}, or pass retry: true`,
   full: (by) => `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
   tooLarge: (by) => `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
   noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
   restricted: (by) => `${by} has authentication enabled, and transactions have no user: use a key space without it`,
-  lost: (by) => `the connection to ${by} was lost: check that it runs, then ${LONGER}`,
+  lost: (by) => `the connection to ${by} was lost: check that it runs, then ${AGAIN}`,
   unavailable: () => `the cluster could not answer in time: check quorate status, then ${LONGER}`,
-  aborted: () => `recovery or an administrator aborted it: ${LONGER}`,
+  aborted: () => `recovery or an administrator aborted it: ${AGAIN}`,
   expired: () => `its deadline passed before it could commit: ${LONGER}`,
   foreign: () => "the nodes belong to another cluster now: run it again",
   unknownParticipant: (by) => `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
@@ -73,7 +75,7 @@ export class OutcomeUnknown extends QuorateError {
 
 /** Returns the error for a transaction that is used after its work has ended. */
 export function ended(): QuorateError {
-  return new QuorateError("refused", "the transaction has ended: await each call within run()");
+  return new QuorateError("refused", `the transaction has ended: await each call within run(); ${HOOK_ADVICE}`);
 }
 
 /** Whether recovery or an administrator has refused the transaction before its deciding database could commit it. */
@@ -101,14 +103,20 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
  * unchanged.
  * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
+ * @param isLast - Whether the function must not be repeated, so that more time would not have brought a retry.
  */
-export function explained(error: unknown, participant: string | undefined, awaited: readonly string[]): unknown {
+export function explained(
+  error: unknown,
+  participant: string | undefined,
+  awaited: readonly string[],
+  isLast = false,
+): unknown {
   if (!isError(error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
   const { message, stack = "" } = error;
   const name = isOwn || message.startsWith(`${participant}: `) ? "" : `${participant}: `;
-  error.message = `${OUTCOME}: ${name}${message}${stepAfter(error, participant, awaited)}`;
+  error.message = `${OUTCOME}: ${name}${message}${stepAfter(error, participant, awaited, isLast ? AGAIN : LONGER)}`;
   error.stack = stack.replace(message, () => error.message);
   return error;
 }
@@ -117,13 +125,13 @@ export function explained(error: unknown, participant: string | undefined, await
  * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
  * on the application.
  */
-function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[]): string {
+function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[], next: string): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
-    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; if runs deadlock across databases, lock rows in one order everywhere, or pass retry: true`;
+    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; if runs deadlock across databases, lock rows in one order everywhere, or pass retry: true; an ORM's transaction hook that queries another database can block both pools, so move that query to afterCommit`;
   }
   if (wasRefused(error)) {
-    return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;
+    return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${AGAIN}`;
   }
-  return isTemporary(error) ? `: check that ${participant} runs and holds no old locks, then ${LONGER}` : "";
+  return isTemporary(error) ? `: check that ${participant} runs and holds no old locks, then ${next}` : "";
 }

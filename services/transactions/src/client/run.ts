@@ -15,7 +15,7 @@ import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from 
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
-import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
+import { explained, HOOK_ADVICE, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Begun, Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
@@ -206,7 +206,7 @@ export class Run<T> {
   /** An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back. */
   private async retry(): Promise<Committed<T> | OutcomeUnknown> {
     const { key, deadlineMs, stop } = this.plan;
-    for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+    for (let backoffs = 0; ;) {
       const progress: Progress = { readOnly: [] };
       this.attempts++;
       try {
@@ -223,7 +223,11 @@ export class Run<T> {
         const mayRetry = await waitFor(this.mayRetry(error, progress), { signal }, "no answer").finally(() =>
           signal.throwIfAborted(),
         );
-        const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
+        // A pool may be full of dead connections although its database is healthy, and each attempt removes only one. So
+        // the pause grows slowly then. It still grows, because a pooler accepts connections while its database is down.
+        const wasDead = progress.tx?.enlistments.some(({ isBeginning }) => isBeginning);
+        const pauseMs = wasDead ? this.attempts / 2 : 10 * 2 ** backoffs++;
+        const waitMs = error === this.obstacle ? 0 : Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
         if (!mayRetry || progress.tx?.isLast || performance.now() + waitMs >= deadlineMs)
           throw this.finalError(error, progress);
         this.context.counts.retries++;
@@ -254,11 +258,16 @@ export class Run<T> {
     // Giving up on a lock early is of use only if another attempt can follow.
     const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
-    // The constant saves garbage collection: V8 allocates a function as long-lived if it is assigned straight to a property.
+    // Do not assign this function straight to `stop.listener`. V8 would then allocate it in the old generation, where it
+    // would keep the whole attempt in memory until the next full garbage collection.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
     const refresh = (tx: Transaction) => coordination.refresh(tx, undefined, undefined, plan);
-    const options = { name, readKeys, participants, limits, contender, refresh, interrupt };
+    const onHookError = (err: unknown): void => {
+      const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
+      this.log("error", { tx: tx.id, err }, text);
+    };
+    const options = { name, readKeys, participants, limits, contender, refresh, interrupt, onHookError };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
@@ -405,7 +414,7 @@ export class Run<T> {
     const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
     const participant = failedAt(error, progress);
     const reported = isCallers ? error : ownFailure(error, participant);
-    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
+    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names, tx?.isLast);
   }
 }
 

@@ -58,6 +58,7 @@ interface TransactionCalls {
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
    * error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook.
+   * It may use any database, whereas an ORM's own transaction hooks must use only their own.
    * @throws QuorateError `refused` if the transaction's work has ended
    * @example
    * tx.afterCommit(() => cache.delete("orders"));
@@ -116,6 +117,8 @@ export interface AttemptOptions {
   readonly refresh: (tx: Transaction) => Promise<unknown>;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
+  /** Logs the error of an ORM's own after-commit hook. */
+  readonly onHookError: (error: unknown) => void;
 }
 
 /**
@@ -261,7 +264,9 @@ export class Transaction<T = unknown> {
 
   afterCommit(hook: () => unknown): void {
     if (typeof hook !== "function") throw new TypeError("afterCommit needs a function");
-    if (this.isClosed) throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
+    // The ORMs' own after-commit hooks may still add to the list, because ours are called after theirs.
+    const isLate = this.hasCommitted ? this.job.hasEnded : this.isClosed;
+    if (isLate) throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
     this.hooks.push(hook);
   }
 
@@ -278,8 +283,8 @@ export class Transaction<T = unknown> {
 
   /** Takes an error of the application's function, or of an ORM's transaction function. */
   onThrown(thrown: unknown): void {
-    // After the commit, the error comes from one of the ORM's hooks, and is logged like that of our own.
-    if (this.hasCommitted) this.hooks.push(() => Promise.reject(thrown));
+    // After the commit, the error can only come from one of the ORM's hooks.
+    if (this.hasCommitted) this.options.onHookError(thrown);
     if (this.isClosed) return;
     this.thrown ??= thrown;
     this.interrupt(thrown);

@@ -157,7 +157,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
   async afterCommit(hook: () => unknown): Promise<void> {
     // A failed run counts even if it is over, because one of its tasks may be about to announce work that was rolled back.
     const tx = this.ownAttempt(scopes.getStore()?.tx);
-    if (tx === undefined || tx.hasCommitted) await hook();
+    if (tx === undefined || (tx.hasCommitted && tx.job.hasEnded)) await hook();
     else tx.afterCommit(hook);
   }
 

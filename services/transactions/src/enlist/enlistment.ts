@@ -52,6 +52,8 @@ export class Enlistment implements LeaseHolder {
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
   /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
   isAnswered = false;
+  /** Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead. */
+  isBeginning = false;
   private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
@@ -83,6 +85,7 @@ export class Enlistment implements LeaseHolder {
     let lease: Lease | undefined;
     try {
       lease = new Lease(new Link(await taken), this, giveBack, this.adapter.needsRealConnection);
+      this.isBeginning = true;
       // The check must precede the ORM's statements, because in MySQL a query would use up a `SET TRANSACTION`.
       if (!this.tx.isClosed) await this.database.admit(lease.link, this.tx.limits.idleMs);
       return lease.connection;
@@ -159,6 +162,7 @@ export class Enlistment implements LeaseHolder {
     this.branch = this.tx.addBranch(this.database, lease.link);
     try {
       await this.branch.begin(sql);
+      this.isBeginning = false;
     } catch (error) {
       throw this.failWith(error);
     }
