@@ -51,6 +51,20 @@ for (const title of ["TypeORM", "MikroORM"]) {
   });
 }
 
+test("the guide's subscriber works while runs and ordinary transactions fill the pools", async (t) => {
+  const { transactions, orders, stock, both } = await start(t, "TypeORM");
+  const audits = [];
+  const ordersDb = { query: (sql) => audits[audits.push(orders.db.query(sql)) - 1] };
+  const { subscriber } = await runGuide("Keep an existing subscriber", { transactions, ordersDb }, "transactions-run");
+  stock.db.subscribers.push(subscriber);
+  await Promise.all(
+    range(100).flatMap((id) => [transactions.run((tx) => both(tx, id)), stock.db.transaction(async () => {})]),
+  );
+  await Promise.all(audits);
+  await assertItems(range(100));
+  assert.equal((await rows("orders", "SELECT FROM audit")).length, 200);
+});
+
 test("a run that times out because hooks hold all connections names that cause", async (t) => {
   const { run, stock, both } = await start(t, "TypeORM");
   const [full, timedOut] = [Promise.withResolvers(), Promise.withResolvers()];
