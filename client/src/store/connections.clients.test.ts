@@ -256,6 +256,21 @@ test("with several hosts, a failed write does not draw locks away from their con
   });
 });
 
+test("with several hosts, urgent queries follow once another host has served a query", async (t) => {
+  const { address } = await start(t);
+  const { proxy } = await behindProxy(t, address);
+  const servers = serversAt(withHost(address, proxy.address, new URL(address).host));
+  const database = new Database(servers, CLIENT_TABLES, 20_000);
+  atEnd(t, () => database.close());
+  const urgentSession = () => database.query("SELECT pg_backend_pid()::text", { effect: "none", isUrgent: true });
+  const first = await urgentSession();
+  await database.query("SELECT 'stay'", { effect: "none" });
+  assert.equal(await urgentSession(), first);
+  proxy.loseRequest("'move'");
+  await database.query("SELECT 'move'", { effect: "none" });
+  assert.notEqual(await urgentSession(), first);
+});
+
 test("with several hosts, an urgent query that meets contention is left to its caller to repeat", async (t) => {
   const { address } = await start(t);
   const database = new Database(

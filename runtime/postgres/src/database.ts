@@ -128,6 +128,8 @@ export class Database {
         this.failure = undefined;
         this.hasSeenTables = true;
         if (isUrgent) this.dedicated = pool;
+        // Another server has answered as the primary. Locks must follow the keys there, even if the old one still takes writes.
+        else if (endpoint !== this.dedicated?.endpoint) this.dedicated = undefined;
         return answer;
       } catch (error) {
         if (!(error instanceof NodeFailure)) throw error;
