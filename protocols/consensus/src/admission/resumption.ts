@@ -56,8 +56,10 @@ export function rollOf({ charter }: Page, groups: readonly number[], nodes: read
   const latestFirst = voters.toSorted((a, b) => b.end!.term - a.end!.term || b.end!.index - a.end!.index);
   // The witness of a fork lacks what the cluster has acknowledged since the restore, however late its own log is.
   const heir = latestFirst.find((witness) => !voters.some((each) => hasForked(each, witness))) ?? latestFirst[0];
+  // Only a faulty peer reports a group without voters.
+  if (heir === undefined) return undefined;
   const id = idOf(voters.map(({ run, end }) => [run, end]));
-  return { id, voters: ids, heir: heir!.diskId, configuration: presentMembers(configurations) };
+  return { id, voters: ids, heir: heir.diskId, configuration: presentMembers(configurations) };
 }
 
 /** Returns the voters, and the disks that may have become voters since, because they were to vote once they had caught up. */

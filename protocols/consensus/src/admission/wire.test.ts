@@ -10,6 +10,7 @@ import { MalformedInput } from "@quorate/kernel";
 import type { Configuration } from "../log/entry.ts";
 import { examine, flag, plain, tagged } from "../wire-values.test.ts";
 import { FOUNDERS, pageOf, reportOf, TestNode } from "./harness.fixture.ts";
+import { rollOf } from "./resumption.ts";
 import type { AdmissionMessage, Charter, Founder, Origin, Page, Report, Roster } from "./vocabulary.ts";
 import { admissionMessageCodec, pageCodec } from "./wire.ts";
 
@@ -116,4 +117,10 @@ test("a founder's round that cannot be raised is malformed", () => {
   const view = [{ name: "n1", round: Number.MAX_SAFE_INTEGER, directory: "another", sinceMs: 0 }];
   const report = reportOf("n2", { charter: undefined, hasServed: false, view });
   assert.throws(() => new TestNode(undefined).hear(report), MalformedInput);
+});
+
+test("a reported group without voters has no heir", () => {
+  const nobody = { voters: [], outgoing: [], learners: [], promotable: [], removed: [], traits: [] };
+  const rosters = [{ group: 1, initial: nobody, configuration: nobody, index: 40, isCertain: true }];
+  assert.equal(rollOf(pageOf("n1"), [1], [reportOf("n2", { abstains: true, rosters })]), undefined);
 });
