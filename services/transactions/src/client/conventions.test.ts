@@ -10,9 +10,8 @@ import { JsonClient } from "@quorate/calls/node";
 import { until } from "@quorate/testkit/wait";
 
 import { startAccounts, transfer } from "../accounts.fixture.ts";
-import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
-import { OutcomeUnknown, schemaStatements, Transactions } from "./index.ts";
+import { OutcomeUnknown, Transactions } from "./index.ts";
 
 const REASON = new Error("the user has left");
 const CANCELLED = { code: "cancelled", outcome: "never", cause: REASON };
@@ -134,14 +133,17 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
     { participants: { shop: { url, password: "x" } } },
     { participants: { shop: url }, tls: {} },
     { endpoints: "node:1" },
+    { endpoints: ["node:1"], retry: 3 },
     { endpoints: ["node:1"], tls: { certificate: "" } },
     { endpoints: ["node:1"], connections: "5" },
     { endpoints: ["node:1"], logger: {} },
   ]) {
     assert.throws(() => new Transactions(options as never), TypeError, JSON.stringify(options));
   }
-  assert.throws(() => pgPool(transactions, "shop"), TypeError);
-  assert.throws(() => schemaStatements(url, { grants: "app" } as never), TypeError);
+  await assert.rejects(
+    transactions.run(async () => {}, { retry: 3 as never }),
+    TypeError,
+  );
   await assert.rejects(transactions.run("SELECT 1" as never), TypeError);
   await assert.rejects(
     transactions.run(() => FOREVER, null as never),

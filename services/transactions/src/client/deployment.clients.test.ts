@@ -7,11 +7,11 @@ import { branchId, Commit, nameAt, type RecoveryEvent } from "@quorate/commit/le
 import { until } from "@quorate/testkit/wait";
 
 import { Administration, applySchema } from "../administration.ts";
-import { addresses, administer, createDatabase, query, SERVERS, urlOf } from "../participants/databases.fixture.ts";
+import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { addresses, administer, createDatabase, SERVERS, urlOf } from "../participants/databases.fixture.ts";
+import { schemaStatements } from "../participants/schema.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { type Branch, type Participant, withPassword } from "../participants/participant.ts";
-import { mysqlPool } from "../pools/mysql2.ts";
-import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
 import { perform, systemTimers } from "../tasks.ts";
 import { type DistributedTransaction, Transactions, type TransactionsOptions } from "./index.ts";
@@ -21,8 +21,8 @@ const HOUR_MS = 3_600_000;
 const { a, m } = addresses;
 let lastId = 0;
 
-function open(t: TestContext, options: TransactionsOptions): Transactions {
-  const transactions = new Transactions(options);
+function open(t: TestContext, options: TransactionsOptions<Record<string, string>>): PooledClient {
+  const transactions = new PooledClient(options.participants!, { retry: true, ...options });
   t.after(() => transactions.close());
   return transactions;
 }
@@ -44,8 +44,7 @@ async function prepare(t: TestContext, decider: "a" | "m") {
     const participant = (await participants.get(name))!;
     assert.ok(participant.type === "postgres" || participant.type === "mariadb");
     const branch = await participant.begin(nameAt(name, id, decider), { lockMs: 5000, idleMs: HOUR_MS });
-    const work: { query(text: string): Promise<unknown> } = branch;
-    await work.query(`INSERT INTO items VALUES (${++lastId}, 1)`);
+    await branch.write(`INSERT INTO items VALUES (${++lastId}, 1)`);
     branches.set(name, Promise.resolve(branch));
   }
   const refuse = () => assert.fail("a database decides");
@@ -81,10 +80,13 @@ test("a role that may not create tables is told the command, and works once that
   const asApp = (name: "a" | "m") => withPassword(urls[name].replace("bank@", "app@"), password);
   const transactions = open(t, { participants: { a: asApp("a"), m: asApp("m") } });
   for (const name of ["a", "m"] as const) {
-    await assert.rejects(transactions.run(insertInto(name), { decidedBy: name }), /quorate tx schema .*--grant/);
+    await assert.rejects(
+      transactions.run(insertInto(name), { decidedBy: name }),
+      /quorate schema transactions .*--grant/,
+    );
     const admin = { url: withPassword(admins[name], password) };
-    await applySchema(admin, { grant: "app" });
-    await applySchema(admin, { grant: "app" });
+    await applySchema(admin, schemaStatements(admin.url, "app"));
+    await applySchema(admin, schemaStatements(admin.url, "app"));
   }
   const run = () => transactions.commit(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
   assert.equal((await run()).tx, (await run()).tx);
@@ -95,19 +97,13 @@ test("a role that may not create tables is told the command, and works once that
   }
 });
 
-test("branches and pools ask a function for the password of each new connection", async (t) => {
+test("Quorate's own connections ask a function for the password", async (t) => {
   let token = "expired";
   const secret = () => (token === "" ? Promise.reject(new Error("no token")) : Promise.resolve(token));
   const participants = { a: { url: urlOf("postgres", "a"), secret }, m: { url: urlOf("mariadb", "m"), secret } };
-  const transactions = open(t, { participants });
-  const [one, other] = [pgPool(transactions, "a"), mysqlPool(transactions, "m").promise()];
-  t.after(() => Promise.all([one.end(), other.end()]));
-  const calls = [
-    () => transactions.run(insertInto("a"), { decidedBy: "a" }),
-    () => transactions.run(insertInto("m"), { decidedBy: "m" }),
-    () => one.query("SELECT 1"),
-    () => other.query("SELECT 1"),
-  ];
+  const transactions = new Transactions({ participants });
+  t.after(() => transactions.close());
+  const calls = ["a", "m"].map((decidedBy) => () => transactions.run(async () => {}, { decidedBy }));
   for (const call of calls) await assert.rejects(call(), /password/);
   token = "";
   for (const call of calls) await assert.rejects(call(), /[am]: its secret function has failed: no token/);
@@ -136,24 +132,6 @@ for (const [decider, follower] of [
   });
 }
 
-test("the next run finds none of the settings and session locks that a SELECT has left in PostgreSQL", async (t) => {
-  const transactions = open(t, { participants: { a }, connections: 1 });
-  const rows = (sql: string) => transactions.run((tx) => query(tx, "a", sql));
-  await rows("CREATE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', false) $$");
-  const left = "SELECT 1 WHERE current_setting('app.tenant', true) = '7' UNION SELECT 2 FROM pg_locks WHERE objid = 77";
-  for (const sql of [
-    "SET app.tenant = 7",
-    "SELECT 1, set_config('app.tenant', '7', false)",
-    "SELECT enter()",
-    "SELECT * FROM enter()",
-    "SELECT 1, pg_advisory_lock(77)",
-  ]) {
-    await rows(sql);
-    const result = await rows(left);
-    assert.deepEqual(result, [], sql);
-  }
-});
-
 test("the counters tell commits, aborts and retries apart", async (t) => {
   const transactions = open(t, { participants: { a, m } });
   let conflicts = 2;
@@ -170,10 +148,13 @@ test("the counters tell commits, aborts and retries apart", async (t) => {
 test("while the cluster is down, a run that writes to one database commits, and one that writes to two does not", async (t) => {
   const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"] });
   for (const name of ["a", "m"]) {
-    const { tx } = await transactions.commit(async (each) => {
-      await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
-      await insertInto(name)(each);
-    });
+    const { tx } = await transactions.commit(
+      async (each) => {
+        await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
+        await insertInto(name)(each);
+      },
+      { with: { m: { accessMode: name === "m" ? "read write" : "read only" } } },
+    );
     assert.equal(await transactions.outcome(tx), "committed");
   }
   const first = lastId + 1;
@@ -197,4 +178,17 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   const administration = new Administration({ a, m });
   t.after(() => administration.close());
   assert.equal((await administration.list()).transactions.find((each) => each.tx === tx)?.state, "undecidable");
+});
+
+test("while the cluster is down, a run without retry calls its function only if it opens one database", async (t) => {
+  const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"], retry: false });
+  await transactions.run(insertInto("a"), { using: ["a"] });
+  await assert.rejects(
+    transactions.run(() => assert.fail(), { timeoutMs: 1000 }),
+    /no node answers/,
+  );
+  await assert.rejects(
+    transactions.run((tx) => tx.keyspace("etcd").get("k"), { using: ["a"] }),
+    /cluster could not answer/,
+  );
 });

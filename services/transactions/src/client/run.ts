@@ -1,31 +1,47 @@
 /**
- * One call of `run`. Each attempt runs the work on its own connections to the databases, and drives the steps of its
- * `Commit`. After a conflict or a lost connection there is another attempt.
+ * One call of `run`. Each attempt runs the work in new transactions of the application's ORMs, and drives the steps of its
+ * `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be repeated.
  */
 
-import { checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
+import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
-import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";
+import type { OptionsOf } from "../enlist/orm.ts";
+import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
-import type { Hook } from "../pools/shared-branch.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
-import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
+import { explained, HOOK_ADVICE, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Begun, Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
 import type { Stop } from "./stop.ts";
-import { DistributedTransaction } from "./transaction.ts";
+import { type Job, Transaction } from "./transaction.ts";
 
-/** The options of `Transactions.run`. */
+/** The options of `Transactions.run` whose types depend on your participants. */
+export interface OrmOptions<Participants = unknown, Names extends keyof Participants = never> {
+  /**
+   * The databases in which to open a transaction. Each takes a connection from its pool before your function is called.
+   * Default: all that have an `orm`.
+   */
+  readonly using?: readonly Names[] | undefined;
+  /** The ORMs' own options for their transactions, such as an isolation level, by the database's name. */
+  readonly with?: NoInfer<{ readonly [Name in Names]?: OptionsOf<Participants[Name]> }> | undefined;
+}
+
+/** The options of `Transactions.run`, apart from `using` and `with`. */
 export interface TransactionRunOptions {
+  /**
+   * States that your function is safe to repeat. It is then called again after a conflict, a lost connection or a suspected
+   * deadlock, so it must load the entities that it changes. Default: the client's `retry`, or else false.
+   */
+  readonly retry?: boolean | undefined;
   /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
   readonly timeoutMs?: number | undefined;
   /**
@@ -40,7 +56,7 @@ export interface TransactionRunOptions {
   readonly key?: string | undefined;
   /**
    * The database that stores the commit decision, and so needs no prepared transactions. If it is in `participants`,
-   * the run needs no cluster. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
+   * the run works while a cluster is down. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
    * Default: the cluster, or else a suitable database.
    */
   readonly decidedBy?: string | undefined;
@@ -70,7 +86,7 @@ export interface RunContext {
 
 /** How far an attempt has come. */
 interface Progress {
-  tx?: DistributedTransaction;
+  tx?: Transaction;
   commit?: Commit;
   /** The branches that have only read, and so take no part in the commit. */
   readonly readOnly: Branch[];
@@ -78,15 +94,18 @@ interface Progress {
   writers?: Attempt["branches"];
   /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
-  /** The error of the application's function, which must reach the caller as it is. */
-  thrown?: unknown;
 }
 
 export const TIMEOUT_MS = 10_000;
 /** Timeout of the query for an idempotency key after a failed attempt. */
 const KEY_MS = 1000;
+/** How long an attempt that has not committed waits for the ORMs to run their rollback hooks. */
+const HOOKS_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
-const RUN_OPTIONS: OptionNames<TransactionRunOptions> = {
+const RUN_OPTIONS: OptionNames<TransactionRunOptions & OrmOptions> = {
+  using: true,
+  with: true,
+  retry: true,
   timeoutMs: true,
   signal: true,
   key: true,
@@ -94,43 +113,43 @@ const RUN_OPTIONS: OptionNames<TransactionRunOptions> = {
   isolation: true,
 };
 
+/** @internal */
 export class Run<T> {
-  private readonly work: (tx: DistributedTransaction) => Promise<T>;
+  private readonly job: Job<T>;
   private readonly configured: Coordination;
   /**
    * Coordinates the current attempt. It differs from `configured` if the cluster did not answer, and the attempt
    * therefore runs without it.
    */
   private coordination: Coordination;
-  /** Whether an attempt has shown that the work cannot do without the cluster. */
-  private needsCluster = false;
+  /** Whether the run must wait for the cluster. With `retry`, it first tries whether the work can do without. */
+  private needsCluster: boolean;
   private readonly context: RunContext;
   private readonly contender: Contender;
-  /** The isolation levels that earlier attempts have found to be necessary, by participant. */
-  private readonly levels = new Map<string, Level>();
+  private readonly level: BranchLimits["level"];
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
   /** The `afterCommit` hooks of the attempt that has committed. */
-  private hooks: readonly Hook[] = [];
-  /** The OpenTelemetry span of all attempts together, if the application traces. */
-  private span: Span | undefined;
+  private hooks: readonly (() => unknown)[] = [];
   private attempts = 0;
   private refusals = 0;
 
   /** @param options - Checked options. */
   constructor(
-    work: (tx: DistributedTransaction) => Promise<T>,
+    job: Job<T>,
     options: TransactionRunOptions,
     stop: Stop,
     coordination: Coordination,
     context: RunContext,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    this.work = work;
+    this.job = job;
+    this.needsCluster = !job.mayRepeat && job.orms.length !== 1 && decidedBy === undefined;
+    this.level = isolation && "SERIALIZABLE";
     this.coordination = this.configured = coordination;
     this.context = context;
-    this.contender = new Contender(context.contention, isolation);
+    this.contender = new Contender(context.contention);
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, stop };
   }
 
@@ -139,26 +158,25 @@ export class Run<T> {
    * @throws the last attempt's error, or OutcomeUnknown
    */
   result(): Promise<Committed<T>> {
-    return traced("quorate.transaction", {}, (span) => {
-      this.span = span;
-      return this.resultAfterHooks();
-    });
+    return traced("quorate.transaction", {}, (span) => this.resultAfterHooks(span));
   }
 
-  private async resultAfterHooks(): Promise<Committed<T>> {
+  /** @param span - The OpenTelemetry span of all attempts together, if the application traces. */
+  private async resultAfterHooks(span: Span | undefined): Promise<Committed<T>> {
     let result: Committed<T> | OutcomeUnknown | undefined;
     try {
       result = await this.retry();
       if (result instanceof OutcomeUnknown) throw result;
     } finally {
-      this.count(result);
+      this.job.hasEnded = true;
+      this.count(result, span);
     }
     const { tx, pending } = result;
     if (pending.length > 0) {
       const text = `${tx} has committed, but its changes at ${pending.join(", ")} appear only after recovery has reached them`;
       this.log("warn", { tx, pending }, text);
     }
-    for (const { call } of this.hooks) {
+    for (const call of this.hooks) {
       try {
         await call();
       } catch (err) {
@@ -174,9 +192,9 @@ export class Run<T> {
   }
 
   /** @param result - Undefined if the run has aborted. */
-  private count(result: Committed<T> | OutcomeUnknown | undefined): void {
+  private count(result: Committed<T> | OutcomeUnknown | undefined, span: Span | undefined): void {
     const outcome = result === undefined ? "aborted" : result instanceof OutcomeUnknown ? "unknown" : "committed";
-    this.span?.setAttributes({
+    span?.setAttributes({
       ...(result && { "quorate.transaction.id": result.tx }),
       "quorate.transaction.outcome": outcome,
       "quorate.transaction.attempts": this.attempts,
@@ -188,7 +206,7 @@ export class Run<T> {
   /** An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back. */
   private async retry(): Promise<Committed<T> | OutcomeUnknown> {
     const { key, deadlineMs, stop } = this.plan;
-    for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+    for (let backoffs = 0; ;) {
       const progress: Progress = { readOnly: [] };
       this.attempts++;
       try {
@@ -205,8 +223,13 @@ export class Run<T> {
         const mayRetry = await waitFor(this.mayRetry(error, progress), { signal }, "no answer").finally(() =>
           signal.throwIfAborted(),
         );
-        const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
-        if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw this.finalError(error, progress);
+        // A pool may be full of dead connections although its database is healthy, and each attempt removes only one. So
+        // the pause grows slowly then. It still grows, because a pooler accepts connections while its database is down.
+        const wasDead = progress.tx?.enlistments.some(({ isBeginning }) => isBeginning);
+        const pauseMs = wasDead ? this.attempts / 2 : 10 * 2 ** backoffs++;
+        const waitMs = error === this.obstacle ? 0 : Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
+        if (!mayRetry || progress.tx?.isLast || performance.now() + waitMs >= deadlineMs)
+          throw this.finalError(error, progress);
         this.context.counts.retries++;
         await pause(waitMs, { signal });
         if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs, signal);
@@ -218,16 +241,13 @@ export class Run<T> {
   private async earlierResult(deadlineMs: number): Promise<Committed<T> | undefined> {
     const { key, stop } = this.plan;
     if (key === "") return undefined;
-    const tx = await waitFor(
-      this.coordination.committedWith({ ...this.plan, deadlineMs }),
-      { signal: stop.signal },
-      "no answer",
-    );
+    const asked = this.coordination.committedWith({ ...this.plan, deadlineMs });
+    const tx = await waitFor(asked, { signal: stop.signal }, "no answer");
     return tx === undefined ? undefined : { tx, value: undefined, pending: [] };
   }
 
   private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
-    const { contender, levels, plan } = this;
+    const { contender, level, plan } = this;
     const { deadlineMs, stop } = plan;
     const starting = this.begin();
     const { name, readKeys } =
@@ -235,33 +255,29 @@ export class Run<T> {
     const { coordination } = this;
     const { participants } = coordination;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const limits: BranchLimits = {
-      lockMs: Math.ceil(idleMs / 2),
-      idleMs,
-      level: contender.isSerializable ? "SERIALIZABLE" : undefined,
-    };
+    // Giving up on a lock early is of use only if another attempt can follow.
+    const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
-    // V8 would put a function that is assigned straight to a property into its old generation, and the attempt with it.
+    // Do not assign this function straight to `stop.listener`. V8 would then allocate it in the old generation, where it
+    // would keep the whole attempt in memory until the next full garbage collection.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
-    const tx = (progress.tx = new DistributedTransaction({
-      name,
-      readKeys,
-      participants,
-      limits,
-      levels,
-      contender,
-      interrupt,
-    }));
+    const refresh = (tx: Transaction) => coordination.refresh(tx, undefined, undefined, plan);
+    const onHookError = (err: unknown): void => {
+      const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
+      this.log("error", { tx: tx.id, err }, text);
+    };
+    const options = { name, readKeys, participants, limits, contender, refresh, interrupt, onHookError };
+    const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
-    const timer = startTimer(idleMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
+    const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
     try {
       stop.check();
       value = await new Promise((resolve, reject) => {
         fail = reject;
-        void this.allWork(tx, progress, resolve, reject);
+        this.allWork(tx, progress).then(resolve, reject);
       });
-      if (coordination !== this.configured) await this.checkSingleDatabase(tx);
+      if (coordination !== this.configured && plan.decidedBy === undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx, progress.writers)).prepare();
       const prepare = () => perform(preparing);
       await inPhase("prepare", tx, () => coordination.prepare?.(prepare) ?? prepare());
@@ -269,13 +285,8 @@ export class Run<T> {
       stop.check();
     } catch (error) {
       progress.awaited = tx.awaited;
-      tx.close();
-      // Cancel the running statements, unless the attempt is giving way in a deadlock. Its statement is then only
-      // waiting for a lock, and rolling back its other branches helps to free that lock. Deadlocks come in series, and
-      // cancelling would cost two new connections for each.
-      if (!(error instanceof Yielded)) tx.cancelQueries();
-      endReadOnly(progress.readOnly, "aborted");
-      await perform((progress.commit ?? this.newCommit(tx)).abort());
+      tx.abort(error);
+      await this.finish(tx, progress, false, perform((progress.commit ?? this.newCommit(tx)).abort()));
       throw error;
     } finally {
       clearTimeout(timer);
@@ -287,8 +298,25 @@ export class Run<T> {
       if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
-      endReadOnly(progress.readOnly, ending?.type === "committed" ? "committed" : "aborted");
+      await this.finish(tx, progress, ending?.type === "committed");
     }
+  }
+
+  /**
+   * Ends the read-only branches, and then the ORMs' transactions.
+   * @param others - The rollback of the other branches, if it is still running.
+   */
+  private async finish(
+    tx: Transaction,
+    { readOnly }: Progress,
+    hasCommitted: boolean,
+    others?: Promise<void>,
+  ): Promise<void> {
+    const { deadlineMs } = this.plan;
+    if (readOnly.length > 0) await endReadOnly(readOnly, hasCommitted ? "committed" : "aborted", deadlineMs);
+    await others;
+    const ended = tx.finish(hasCommitted);
+    await (hasCommitted ? ended : atMost(HOOKS_MS + Math.min(0, deadlineMs - performance.now()), ended));
   }
 
   /** Chooses the coordinator of the next attempt, and starts the attempt there. */
@@ -301,34 +329,16 @@ export class Run<T> {
     return (this.needsCluster ? undefined : configured.standIn?.(plan))?.then(beginAt) ?? beginAt(undefined);
   }
 
-  /** Runs the application's function and collects the votes. Reports to callbacks, because an interruption may come first. */
-  private async allWork(
-    tx: DistributedTransaction,
-    progress: Progress,
-    resolve: (value: T) => void,
-    reject: (error: unknown) => void,
-  ): Promise<void> {
-    let isInWork = false;
-    try {
-      for (const name of this.contender.inAdvance) await tx.branch(name);
-      isInWork = true;
-      const value = await this.work(tx);
-      isInWork = false;
-      const added = this.coordination.afterWork?.(tx, this.plan);
-      if (added !== undefined) await added;
-      tx.checkOpen();
-      tx.endWork();
-      progress.writers = await removeReadOnly(
-        tx.branches,
-        tx.decider,
-        progress.readOnly,
-        () => progress.awaited !== undefined,
-      );
-      resolve(value);
-    } catch (error) {
-      if (isInWork) progress.thrown = error;
-      reject(error);
-    }
+  /** Runs the application's function and collects the votes. The attempt may be interrupted meanwhile. */
+  private async allWork(tx: Transaction<T>, progress: Progress): Promise<T> {
+    const value = await tx.perform();
+    const added = this.coordination.afterWork?.(tx, this.plan);
+    if (added !== undefined) await added;
+    tx.checkOpen();
+    tx.endWork();
+    const hasKey = this.plan.key !== "";
+    progress.writers = await removeReadOnly(tx.branches, tx.decider, hasKey, progress.readOnly, () => tx.hasAborted);
+    return value;
   }
 
   /**
@@ -336,14 +346,14 @@ export class Run<T> {
    * places would still be atomic, but the cluster could not recover it after a crash, and that recovery is why the
    * application uses a cluster.
    */
-  private async checkSingleDatabase(tx: DistributedTransaction): Promise<void> {
+  private async checkSingleDatabase(tx: Transaction): Promise<void> {
     const branches = await Promise.all(tx.branches.values());
     if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
     this.needsCluster = true;
     throw new TransactionAborted(tx.id, "unavailable", "");
   }
 
-  private newCommit(tx: DistributedTransaction, branches: Attempt["branches"] = tx.branches): Commit {
+  private newCommit(tx: Transaction, branches: Attempt["branches"] = tx.branches): Commit {
     const { coordination, plan } = this;
     const { id, decider: decidedBy, hasKeys } = tx;
     const { timers } = this.context;
@@ -369,7 +379,7 @@ export class Run<T> {
     if (hasCode(error, "cancelled")) return false;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
     const isPassing =
-      error !== progress.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
+      error !== progress.tx?.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
     // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
     // cluster knows. Retry with the cluster.
     if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
@@ -378,7 +388,7 @@ export class Run<T> {
     }
     if (tx === undefined) return isPassing;
     // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
-    if (error !== progress.thrown && wasRefused(error)) return ++this.refusals === 1;
+    if (error !== progress.tx?.thrown && wasRefused(error)) return ++this.refusals === 1;
     const decider = plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
     if (decider !== undefined) {
       this.plan = { ...plan, decidedBy: decider };
@@ -390,23 +400,26 @@ export class Run<T> {
   }
 
   private finalError(error: unknown, progress: Progress): unknown {
-    const { obstacle } = this;
+    const [{ obstacle }, { tx }] = [this, progress];
     // A database that cannot prepare can take part only by storing the commit decision, and now a second such database
     // has turned up. Report the first error, because our first choice of deciding database was the better one.
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }
     if (hasCode(error, "cancelled")) return error;
-    const participant = failedAt(error, progress);
+    if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
+    if (this.coordination !== this.configured && tx?.hasUnknownName([]))
+      return new TransactionAborted(tx.id, "unavailable", "");
     // A TypeError before the work reports an option that does not fit the participants.
-    const isCallers = error === progress.thrown || (progress.tx === undefined && error instanceof TypeError);
+    const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
+    const participant = failedAt(error, progress);
     const reported = isCallers ? error : ownFailure(error, participant);
-    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
+    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names, tx?.isLast);
   }
 }
 
 /** Runs one phase of the two-phase commit in its own span. */
-function inPhase<T>(phase: "prepare" | "commit", tx: DistributedTransaction, step: () => Promise<T>): Promise<T> {
+function inPhase<T>(phase: "prepare" | "commit", tx: Transaction, step: () => Promise<T>): Promise<T> {
   return traced(`quorate.transaction.${phase}`, { isRequest: true }, (span) => {
     span?.setAttributes({ "quorate.transaction.participants": tx.names.join(",") });
     return step();
@@ -423,6 +436,7 @@ export function checkRun(work: unknown, options: TransactionRunOptions): void {
   }
   // An empty key would count as none, and a repeated run would then commit twice.
   if (typeof key !== "string" || options.key === "") throw new TypeError("key must be a non-empty string");
+  if (typeof (options.retry ?? false) !== "boolean") throw new TypeError("retry must be true or false");
   if (typeof decidedBy !== "string") throw new TypeError("decidedBy must be the name of a database");
   if (![undefined, "serializable"].includes(isolation)) {
     throw new RangeError(`isolation is ${shownValue(isolation)}, but must be "serializable" or left out`);
@@ -432,6 +446,7 @@ export function checkRun(work: unknown, options: TransactionRunOptions): void {
 /** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */
 function failedAt(error: unknown, { tx, commit }: Progress): string | undefined {
   if (error instanceof ParticipantError) return error.participant;
+  if (tx?.isLast && error === tx.thrown) return undefined;
   return commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined);
 }
 
