@@ -63,7 +63,7 @@ test("an edit is sent at once, and those that follow closely as one merged updat
   assert.deepEqual(written.splice(0), Array(5).fill(1));
 });
 
-test("while 200 people type, a client gets five updates a second, and cursors with every second one", (t) => {
+test("while 200 people type, a client gets one merged update every 30 ms, and cursors every 400 ms", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let now = 0;
   const clock = { ...systemClock, now: () => now };
@@ -104,9 +104,10 @@ test("while 200 people type, a client gets five updates a second, and cursors wi
     move(person, 1);
     pass(5);
   }
-  assert.equal(count, 5 + 2);
-  pass(200);
+  assert.equal(count, 33 + 2);
+  pass(30);
   assert.equal(doc.getText("text").length, 200);
+  pass(200);
   assert.deepEqual(
     [...shown.states.values()],
     people.map(() => ({ at: 1 })),

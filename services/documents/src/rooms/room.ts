@@ -56,10 +56,7 @@ const REFRESH_MS = 50;
  */
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
-/**
- * An edit ends that pause after this long, so that with its wait for the log it is held back for at most 50 ms. The exception is a
- * `CROWD`, whose editors could not render so many batches.
- */
+/** An edit ends that pause after this long, so that with its wait for the log it is held back for at most 50 ms. */
 const EDIT_MS = 30;
 /**
  * The updates of a batch are merged into one, so that an editor renders once for each batch. A batch with more bytes
@@ -67,10 +64,11 @@ const EDIT_MS = 30;
  */
 const MERGE_BYTES = 1 << 20;
 /**
- * While a document with more users than this is being edited, only every second batch has awareness states. An editor
+ * While a document with more users than this is being edited, awareness states go out only every `CROWD_MS`. An editor
  * redraws all cursors for each such message, and nobody follows that many cursors closely.
  */
 const CROWD = 50;
+const CROWD_MS = 400;
 
 export interface RoomOptions extends Schedule {
   readonly name: string;
@@ -88,8 +86,8 @@ export class Room {
   /** The clients whose awareness state has changed since the last broadcast. */
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
-  /** Whether the last broadcast had awareness states. */
-  private hasShown = false;
+  /** When the last broadcast with awareness states went out. */
+  private shownMs = -Infinity;
   private readonly write: NextRun;
   private cancelRefresh: (() => void) | undefined;
 
@@ -105,8 +103,7 @@ export class Room {
    */
   sendUpdate(update: Uint8Array): void {
     this.updates.push(update);
-    const isCrowd = Math.max(this.sessions.size, this.presence.count) > CROWD;
-    this.write.at(this.wroteMs + Math.min(this.pauseMs, isCrowd ? Infinity : EDIT_MS));
+    this.write.at(this.wroteMs + Math.min(this.pauseMs, EDIT_MS));
   }
 
   /**
@@ -219,9 +216,9 @@ export class Room {
     this.wroteMs = this.options.clock.now();
     const { changed } = this;
     const messages = merged(this.updates.splice(0)).map((each) => syncMessage(SYNC.update, each));
-    const mayWait = this.hasShown && messages.length > 0 && this.presence.count > CROWD;
-    this.hasShown = changed.size > 0 && !mayWait;
-    if (this.hasShown) {
+    const mayWait = messages.length > 0 && this.presence.count > CROWD && this.wroteMs < this.shownMs + CROWD_MS;
+    if (changed.size > 0 && !mayWait) {
+      this.shownMs = this.wroteMs;
       messages.push(awarenessMessage(this.presence.encode([...changed])));
       changed.clear();
     } else if (changed.size > 0) this.write.at(this.wroteMs + this.pauseMs);
