@@ -47,6 +47,15 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     }
   },
 
+  async "a write beside a deletion leaves all of its text or nothing"(deploy) {
+    const [a, b] = await deploy();
+    for (let round = 0; round < 10; round++) {
+      await a.content.write("page", { text: "Price: 20" });
+      await Promise.all([a.documents.delete("page"), [a, b][round % 2]!.content.write("page", { text: "Price: 30" })]);
+      assert.match((await a.content.text("page")) ?? "deleted", /^(Price: 30|deleted)$/);
+    }
+  },
+
   async "a lower schema is still refused after a deployment"(deploy) {
     const [first] = await deploy();
     const editor = await first.open("page", { schema: 2 });

@@ -58,7 +58,7 @@ interface Unloads {
 export interface Replace {
   readonly name: string;
   /**
-   * How often the document had been restored, replaced or written when `update` was computed. The command is refused if that has
+   * How often the document had been restored, replaced, written or deleted when `update` was computed. The command is refused if that has
    * happened again since.
    */
   readonly restores: number;
@@ -107,7 +107,7 @@ export type DocumentCommand =
   | ({ readonly type: "edit" } & AnonymousEdit)
   /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
-  /** Applies the edit that a write of JSON has computed, unless another write, a replacement or a restore came first. */
+  /** Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion came first. */
   | ({ readonly type: "write" } & Omit<Edit, "load"> & Replace)
   /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
@@ -207,7 +207,7 @@ const REFUSALS = [
   "schema",
   /** There is no document of that name, or no such version. */
   "notFound",
-  /** Another restore, replacement or write was applied after this command's update had been computed. */
+  /** Another restore, replacement, write or deletion was applied after this command's update had been computed. */
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",

@@ -404,6 +404,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (command.type === "keep") document.keep(command.label);
     else {
       const update = document.delete(timeMs);
+      // A write that was computed before now has only its difference from the deleted content, so it must start again.
+      document.restores++;
       this.changes.add(command.name, "", timeMs);
       this.onUpdate(command.name, update);
       this.opened.close(document);
@@ -458,7 +460,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("notFound", `${name} no longer has the version of that time`);
     }
     if (restores !== document.restores) {
-      return refused("conflict", `${name} was restored by another request meanwhile: try again`);
+      return refused("conflict", `${name} was written, replaced or restored by another request meanwhile: try again`);
     }
     document.restores++;
     // Keep the current state without a label, because labelled versions are limited in number and belong to the
@@ -468,8 +470,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Applies a replacement or a write, unless another one or a restore has been applied since its update was computed. The update
-   * would not delete what that one has inserted, so the document would get both contents.
+   * Applies a replacement or a write, unless another one, a restore or a deletion has been applied since its update was computed. The
+   * update would not delete what that one has inserted, so the document would get both contents.
    */
   private replace(command: Replace & Partial<Edit>, timeMs: number): EditResult {
     const { name, restores } = command;

@@ -63,7 +63,7 @@ export class StoredDocument {
   /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
   authors: readonly Authorship[] = [];
-  /** How often the document has been restored, replaced or written as JSON. A deletion does not reset this count. */
+  /** How often the document has been restored, replaced, written as JSON or deleted. The count reveals conflicts among those. */
   restores = 0;
   /** How often the document has been unloaded. */
   unloads = 0;
