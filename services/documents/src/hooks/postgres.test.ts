@@ -1,4 +1,4 @@
-/** What the hooks transfer and merge. The SQL is tested against PostgreSQL elsewhere. */
+/** What the hooks transfer and overwrite. The SQL is tested against PostgreSQL elsewhere. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -60,4 +60,20 @@ test("a row is overwritten unread only by a later version than all that it has",
   assert.equal(table.transfers, 0);
   for (const version of [1, 2]) await change(changes[version]!);
   assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "abcd");
+});
+
+test("a row that was never imported gets the document's content, and not a mixture", async () => {
+  const table = new Table();
+  table.set(document, typed(new Y.Doc(), "Price: 10"));
+  await postgresHooks(table).change({ document, update: typed(new Y.Doc(), "Price: 20"), version: 1 });
+  assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "Price: 20");
+});
+
+test("a late call does not undo a deletion", async () => {
+  const [table, doc] = [new Table(), new Y.Doc()];
+  const late = { document, update: typed(doc, "secret"), version: 1 };
+  doc.getText("text").delete(0, 5);
+  for (const change of [late, { document, update: typed(doc, ""), version: 2 }, late])
+    await postgresHooks(table).change(change);
+  assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "t");
 });

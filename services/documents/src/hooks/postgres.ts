@@ -45,14 +45,14 @@ const ATTEMPTS = 10;
 const REMEMBERED = 10_000;
 
 /**
- * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
- * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
+ * The hooks `load` and `change` for a table of documents. A change overwrites its row, unless that has a later state, so a late
+ * or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without content.
  *
  * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
  *   again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
- * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });
+ * await Documents.start({ database: pool, ...postgresHooks(pool) });
  */
 export function postgresHooks(
   database: Database,
@@ -90,7 +90,7 @@ export function postgresHooks(
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const last = writes.get(document);
         const row = await rowOf(document, last !== undefined && last.version < version ? last.xmin : undefined);
-        const whole = row?.data ? merged(update, row.data) : update;
+        const whole = row?.data ? latestOf(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
         const values = [document, Buffer.from(whole.buffer, whole.byteOffset, whole.length), ...derived];
@@ -122,14 +122,13 @@ interface Row {
   readonly xmin: string;
 }
 
-/** Returns an update with everything in a document's `update` and in its `row`. */
-function merged(update: Uint8Array, row: Uint8Array): Uint8Array {
-  if (includes(copyOf(update), row)) return update;
-  // Load the row first, and merge the update into it. An outdated update may still contain content that was deleted
-  // since, and this order keeps that content out of the row.
-  const doc = copyOf(row);
-  doc.apply(update);
-  return doc.encode();
+/**
+ * Returns what a row must hold. All states of a document come from one log, so a later one includes each earlier one. A row that neither
+ * includes the update nor is included in it is no state of this document, and is overwritten too.
+ * @throws DocumentError if the row is not a valid update.
+ */
+function latestOf(update: Uint8Array, row: Uint8Array): Uint8Array {
+  return !includes(copyOf(update), row) && includes(copyOf(row), update) ? row : update;
 }
 
 /**
