@@ -13,6 +13,8 @@ export interface Wait {
   readonly isBackground: boolean;
 }
 
+type Result = pg.QueryResult<[string | null]>;
+
 /** Leaves every column as text, whatever parsers the application has registered with `pg`. */
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 
@@ -31,12 +33,14 @@ export class Connection {
   readonly server: Server;
   readonly client: pg.Client;
   isClosed = false;
+  private readonly driver: typeof pg;
   private readonly onClose: () => void;
   /** Rejects the wait that is under way. */
   private fail: ((error: Error) => void) | undefined;
 
   /** @param onClose - Called once, when the connection has ended for any reason. */
   constructor(driver: typeof pg, server: Server, onClose: () => void) {
+    this.driver = driver;
     this.server = server;
     this.onClose = onClose;
     const own = { query_timeout: 0, connectionTimeoutMillis: 0, fallback_application_name: "quorate" };
@@ -64,7 +68,31 @@ export class Connection {
   /** Sends statements as one message, and returns the first value that the last of them has selected. */
   async query(text: string, wait: Wait): Promise<string | undefined> {
     const answer = this.client.query<[string | null]>({ text, rowMode: "array", types: AS_TEXT });
-    return [await this.within(wait, answer)].flat().at(-1)!.rows[0]?.[0] ?? undefined;
+    return valueOf(await this.within(wait, answer));
+  }
+
+  /**
+   * Runs the statement `first`, and then one with a parameter, as one transaction. All messages go out in one write, so the server needs
+   * no further round trip to commit. `pg` has no call for that, because it ends each query with a Sync message, which commits.
+   */
+  async queryAfter(first: string, text: string, parameter: string, wait: Wait): Promise<string | undefined> {
+    const config = { text, values: [parameter], rowMode: "array", types: AS_TEXT };
+    const answer = new Promise<Result>((resolve, reject) => {
+      const query = new this.driver.Query<[string | null]>(config, (error, result) =>
+        error ? reject(error) : resolve(result),
+      );
+      const submit = query.submit.bind(query);
+      query.submit = (wire) => {
+        wire.stream.cork();
+        wire.parse({ name: "", text: first, types: [] }, true);
+        wire.bind({}, true);
+        wire.execute({}, true);
+        submit(wire);
+        wire.stream.uncork();
+      };
+      this.client.query(query);
+    });
+    return valueOf(await this.within(wait, answer));
   }
 
   /** Closes the socket without waiting for the server. It never cancels a statement, which may therefore still commit. */
@@ -79,7 +107,8 @@ export class Connection {
 
   private async within<T>({ timeoutMs, isBackground }: Wait, answer: Promise<T>): Promise<T> {
     let isAnswered = false;
-    const giveUp = (): unknown => isAnswered || this.close(new Error(`no answer within ${Math.round(timeoutMs)} ms`));
+    const giveUp = (): unknown =>
+      isAnswered || this.close(new Error(`the last attempt got no answer within ${Math.round(timeoutMs)} ms`));
     // If the event loop was blocked, the answer may already be in the socket, so let Node read that first.
     const timer = setTimeout(() => setImmediate(giveUp), Math.min(timeoutMs, LONGEST_TIMER_MS));
     if (isBackground) timer.unref();
@@ -94,4 +123,9 @@ export class Connection {
       clearTimeout(timer);
     }
   }
+}
+
+/** Returns the first value of the last result. `pg` returns a list of results if there were several statements. */
+function valueOf(results: Result): string | undefined {
+  return [results].flat().at(-1)!.rows[0]?.[0] ?? undefined;
 }

@@ -3,7 +3,7 @@
  *
  * Each transaction is one plain text in one message, so none stays open while this process is frozen, and no state lives in a
  * connection. The text begins with `SET TRANSACTION`, which makes it independent of the database's default isolation level, and keeps
- * Pgpool-II from sending it to a standby.
+ * Pgpool-II from sending it to a standby. A statement with a parameter takes several messages, which go out in one write.
  *
  * We do not use `pg.Pool`, because after a failover it would hand out its half-open connections one by one, each for a whole timeout. It
  * also keeps the process alive during background work.
@@ -40,6 +40,8 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
    * once. Send one at a time.
    */
   readonly isUrgent?: boolean;
+  /** The value of `$1` in a single statement. Use it for private data, because PostgreSQL logs the text of a statement that fails. */
+  readonly parameter?: string;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
 }
@@ -57,6 +59,8 @@ interface Pool {
 }
 
 const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
+/** The same before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION` with a warning. */
+const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
 /** How many queries run at once, besides an urgent one. */
 const CONNECTIONS = 3;
 /** An unused connection is closed after this time, before a firewall may forget it. */
@@ -261,12 +265,14 @@ export class Database {
     connection: Connection,
     statements: string,
     wait: Wait,
-    { onSend, isUrgent = false }: QueryOptions,
+    { onSend, parameter, isUrgent = false }: QueryOptions,
   ): Promise<string | undefined> {
     const { endpoint } = connection.server;
     const run = (): Promise<string | undefined> => {
       onSend?.();
-      return connection.query(`${BEGIN}; ${statements}`, wait);
+      if (parameter === undefined) return connection.query(`${BEGIN}; ${statements}`, wait);
+      // The comment is an instruction for Pgpool-II.
+      return connection.queryAfter(SET_ISOLATION, `/*NO LOAD BALANCE*/ ${statements}`, parameter, wait);
     };
     try {
       return await run().catch(async (error: unknown) => {
