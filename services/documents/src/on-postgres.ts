@@ -13,9 +13,10 @@ import { guardedClock } from "@quorate/service";
 import { applicationOf } from "./application.ts";
 import { DocumentServer } from "./gateway/server.ts";
 import type { Hooks } from "./hooks/hooks.ts";
-import { EXCHANGE_MS, exchangeWith } from "./log/postgres-exchange.ts";
+import { EXCHANGE_MS, exchangeWith, fetchFrom, saveTo } from "./log/postgres-exchange.ts";
 import { DOCUMENT_TABLES, SCHEMA } from "./log/postgres-tables.ts";
 import { DOCUMENT_BYTES, TableLog } from "./log/table-log.ts";
+import type { TableCall } from "./log/table.ts";
 import { OPEN_BYTES } from "./prepare.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
@@ -25,7 +26,7 @@ const LEAVING_SHARE = 1 / 5;
 
 export class PostgresDocuments {
   readonly server: DocumentServer;
-  /** The error of the last exchange that has failed. */
+  /** The error of the last call to the database that has failed. */
   private failure: unknown;
   private readonly database: Database;
   private readonly log: TableLog;
@@ -48,15 +49,7 @@ export class PostgresDocuments {
       clock,
       instance: randomBytes(8).toString("hex"),
       hasHook: application.hooks.change !== undefined,
-      // Each exchange schedules the next, so they would otherwise keep the async context of some caller for ever.
-      exchange: (request, reply, fail) =>
-        detached(
-          () =>
-            void exchangeWith(database, request).then(reply, (error: unknown) => {
-              this.failure = error;
-              fail(messageOf(error), error instanceof QuorateError && error.outcome === "never");
-            }),
-        ),
+      table: { exchange: this.callOf(exchangeWith), save: this.callOf(saveTo), fetch: this.callOf(fetchFrom) },
       isListening: () => database.isListening,
       onWarning: (text) => warnings.warn("database", text),
       onError,
@@ -86,5 +79,19 @@ export class PostgresDocuments {
     await this.server.close(graceMs * (1 - LEAVING_SHARE));
     await atMost(graceMs * LEAVING_SHARE, new Promise<void>((resolve) => this.log.leave(resolve)));
     this.database.close();
+  }
+
+  private callOf<Request, Answer>(
+    send: (database: Database, request: Request) => Promise<Answer>,
+  ): TableCall<Request, Answer> {
+    // Each call schedules the next, so they would otherwise keep the async context of some caller for ever.
+    return (request, reply, fail) =>
+      detached(
+        () =>
+          void send(this.database, request).then(reply, (error: unknown) => {
+            this.failure = error;
+            fail(messageOf(error), error instanceof QuorateError && error.outcome === "never");
+          }),
+      );
   }
 }

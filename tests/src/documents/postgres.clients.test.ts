@@ -80,6 +80,65 @@ test("snapshots replace the log, and a deleted document's content leaves the tab
   assert.ok(Number(await sql("SELECT length(state) FROM snapshots")) < 500);
 });
 
+test("a snapshot that hangs or fails stops neither edits nor other snapshots, and is stored once it can be", async (t) => {
+  const { database, sql, compacted } = await newDatabase();
+  const [a, b] = [await startInstance(t, { database }), await startInstance(t, { database })];
+  const hinder = (how: string) =>
+    sql(`CREATE OR REPLACE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${how}; RETURN new; END $$`);
+  const sleeping = "FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()";
+  await hinder("PERFORM pg_sleep(600)");
+  await sql(
+    "CREATE TRIGGER hinder BEFORE INSERT ON snapshots FOR EACH ROW WHEN (new.name = 'stuck') EXECUTE FUNCTION hinder()",
+  );
+  await a.content.write("stuck", { text: longText() });
+  await until(() => sql(`SELECT pid ${sleeping}`));
+  for (const { content } of [a, b]) await content.write("other", { text: longText() });
+  await hinder("RAISE 'no room'");
+  await sql(`SELECT pg_cancel_backend(pid) ${sleeping}`);
+  await until(() => sql("SELECT position FROM snapshots WHERE name = 'other'"));
+  await until(() => a.warnings.join().includes("the snapshot of stuck"));
+  await hinder("NULL");
+  await compacted();
+});
+
+test("a snapshot that arrives late does not replace a newer one", async (t) => {
+  const [{ database, compacted, behindProxy }, text] = [await newDatabase(), longText()];
+  const { content, documents, proxy } = await behindProxy(t);
+  await content.write("page", { text: "draft" });
+  const delayed = proxy.delayRequest('"snapshots":[["');
+  await documents.delete("page");
+  const deliver = await delayed;
+  await content.write("page", { text });
+  await compacted();
+  await deliver();
+  const next = await startInstance(t, { database });
+  assert.ok((await next.content.text("page")) === text);
+});
+
+test("trimming keeps the entries after a snapshot, and a large document is read from both", async (t) => {
+  const [{ database, sql }, text] = [await newDatabase(), randomBytes(3 << 20).toString("base64")];
+  const { content } = await startInstance(t, { database });
+  await content.write("page", { text });
+  await until(() => sql("SELECT position FROM snapshots"));
+  await content.write("page", { text, title: "later" });
+  await sql("UPDATE head SET mark = position, marked = '2000-01-01'");
+  await until(() => sql("SELECT true FROM head WHERE trimmed = position"));
+  assert.equal(await sql("SELECT count(*) FROM log"), "1");
+  const next = await startInstance(t, { database });
+  assert.equal(await next.content.text("page", { root: "title" }), "later");
+});
+
+test("the text of a statement, which PostgreSQL logs if it fails, has no data, and the default isolation does not apply", async (t) => {
+  const { name, database, sql } = await newDatabase();
+  await sql(`ALTER DATABASE ${name} SET default_transaction_isolation = serializable`);
+  const { content } = await startInstance(t, { database });
+  await sql(
+    "ALTER TABLE log ADD statement text DEFAULT current_query(), ADD level text DEFAULT current_setting('transaction_isolation')",
+  );
+  for (const text of ["one secret", "another"]) await content.write("page", { text });
+  assert.equal(await sql("SELECT count(DISTINCT statement) || ' ' || max(level) FROM log"), "1 read committed");
+});
+
 test("an instance with the change hook takes over from an older one without, and delivers all that has changed", async (t) => {
   const { database, compacted } = await newDatabase();
   const { content } = await startInstance(t, { database });
@@ -213,7 +272,7 @@ test("a damaged snapshot stops only its own document, which works again once its
   await content.write("page", { text: "new" });
 });
 
-test("a role without privileges is told the command, and then needs only one connection", async (t) => {
+test("a role without privileges is told the command, and then works even if it may open only one connection", async (t) => {
   const { database: own, sql } = await newDatabase();
   await sql("CREATE ROLE worker LOGIN PASSWORD 'secret' CONNECTION LIMIT 1");
   const database = own.replace("app:", "worker:");

@@ -32,7 +32,7 @@ test("a document is kept while it is open or the leader has work with it, and th
   const { documents, followed, edit, isKept } = following(false);
   ["one", "two"].forEach(edit);
   assert.deepEqual([isKept(false, true), isKept(true, false)], [true, true]);
-  followed.onSaved(followed.dueSnapshots(2 * HOUR_MS)[0]!);
+  followed.dueSnapshots(2 * HOUR_MS)[0]!.end(true);
   assert.equal(isKept(true, false), false);
   assert.deepEqual(
     [documents.memoryBytes, documents.storedBytes, documents.openBytes, documents.values.count],
@@ -43,7 +43,7 @@ test("a document is kept while it is open or the leader has work with it, and th
 test("only the leader keeps a document for the change hook", () => {
   const { followed, edit, isKept } = following(true);
   edit("one");
-  followed.onSaved(followed.dueSnapshots(2 * HOUR_MS)[0]!);
+  followed.dueSnapshots(2 * HOUR_MS)[0]!.end(true);
   assert.deepEqual([isKept(true, false), isKept(false, false)], [true, false]);
 });
 
@@ -53,4 +53,13 @@ test("a document that is never quiet gets a snapshot once its entries are large"
   assert.equal(followed.dueSnapshots(HOUR_MS).length, 0);
   edit("long".repeat(20_000));
   assert.equal(followed.dueSnapshots(HOUR_MS).length, 1);
+});
+
+test("an entry that comes while a snapshot is on its way needs another snapshot", () => {
+  const { followed, edit } = following(false);
+  edit("one");
+  const [snapshot] = followed.dueSnapshots(2 * HOUR_MS);
+  edit("two");
+  snapshot!.end(true);
+  assert.equal(followed.dueSnapshots(2 * HOUR_MS).length, 1);
 });

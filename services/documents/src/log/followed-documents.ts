@@ -10,7 +10,8 @@ import type { Clock } from "@quorate/service";
 import type { DocumentResult } from "../state/commands.ts";
 import { packDocument, unpackDocument } from "../state/document-format.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import type { Entry, FetchedDocument, Snapshot } from "./table.ts";
+import { SeparateFetches } from "./separate-fetches.ts";
+import { type Entry, type FetchedDocument, LARGE_BYTES, type Snapshot } from "./table.ts";
 
 export interface FollowingOptions {
   readonly documents: DocumentStore;
@@ -28,6 +29,8 @@ interface Limits {
   readonly quietMs: number;
   /** Until then, it gets one only when its entries are larger than both this and its last snapshot. */
   readonly tailBytes: number;
+  /** Once the followed documents take this much, those that nobody has open are forgotten as soon as possible. */
+  readonly crowdedBytes: number;
 }
 
 interface Followed {
@@ -39,19 +42,33 @@ interface Followed {
   tailBytes: number;
   /** The version number of the document's last change. */
   lastChange: number;
+  /** How many snapshots were begun since the last one that was saved, and the earliest time for the next. */
+  attempts: number;
+  dueMs: number;
 }
 
-const LIMITS: Limits = { unusedMs: 30_000, quietMs: 300_000, tailBytes: 64 << 10 };
+export interface DueSnapshot extends Snapshot {
+  /** Takes the result of the attempt to save the snapshot. */
+  readonly end: (isSaved: boolean) => void;
+}
+
+const LIMITS: Limits = { unusedMs: 30_000, quietMs: 300_000, tailBytes: 64 << 10, crowdedBytes: 128 << 20 };
 /** What an entry takes in the table and its indexes, besides its command. */
 const ROW_BYTES = 150;
-/** Once the followed documents take this much, those that nobody has open are forgotten as soon as possible. */
-const CROWDED_BYTES = 128 << 20;
+/** The backlog may always hold this many documents, so that a few large ones that keep failing do not stop it. */
+const BACKLOG_DOCUMENTS = 16;
 /** Snapshots are taken for this long at a time, because edits wait meanwhile. */
 const PACKING_MS = 20;
+/** The pause after a failed snapshot. It doubles with each failure, up to `quietMs`. */
+const RETRY_MS = 1000;
 
 export class FollowedDocuments {
   /** The documents to fetch, oldest first. */
   readonly wanted: Set<string> = new Set();
+  readonly separate: SeparateFetches = new SeparateFetches();
+  /** The sizes of the documents that were neither open nor changed since they were fetched, such as those of the backlog, and their sum. */
+  private readonly untouched = new Map<string, number>();
+  private untouchedBytes = 0;
   private readonly all = new Map<string, Followed>();
   private readonly options: Required<FollowingOptions>;
 
@@ -59,17 +76,22 @@ export class FollowedDocuments {
     this.options = { limits: LIMITS, ...options };
   }
 
-  get isCrowded(): boolean {
-    const { storedBytes, memoryBytes } = this.options.documents;
-    return storedBytes + memoryBytes > CROWDED_BYTES;
+  /** Whether the leader may fetch more of the backlog. Documents that are in use do not count, because they may stay for ever. */
+  get hasRoomForBacklog(): boolean {
+    return this.untouched.size < BACKLOG_DOCUMENTS || this.untouchedBytes <= this.options.limits.crowdedBytes;
   }
 
-  /** Notes that a document is needed. Returns whether the store has it, and otherwise adds it to {@link wanted}. */
+  /** Notes that a document is needed. Returns whether the store has it, and otherwise has it fetched. */
   use(name: string): boolean {
     const followed = this.all.get(name);
-    if (followed === undefined) this.wanted.add(name);
-    else followed.usedMs = this.options.clock.now();
+    if (followed !== undefined) followed.usedMs = this.options.clock.now();
+    else if (!this.separate.has(name)) this.wanted.add(name);
     return followed !== undefined;
+  }
+
+  /** Keeps a wanted document out of the exchanges from now on. */
+  setApart(name: string): void {
+    if (this.wanted.delete(name)) this.separate.add(name);
   }
 
   /** Begins to follow a document. Returns false instead if its snapshot is damaged. */
@@ -86,8 +108,13 @@ export class FollowedDocuments {
       snapshotBytes: state?.length ?? 0,
       tailBytes: 0,
       lastChange,
+      attempts: 0,
+      dueMs: -Infinity,
     });
     for (const entry of entries) this.apply(entry);
+    const bytes = documents.documents.get(name)?.bytes ?? 0;
+    this.untouched.set(name, bytes);
+    this.untouchedBytes += bytes;
     return true;
   }
 
@@ -98,6 +125,7 @@ export class FollowedDocuments {
     // Count each document's changes separately. Their numbers would otherwise depend on what else this instance follows.
     documents.changes.version = followed.lastChange;
     const result = documents.apply(command, { timeMs });
+    if (followed.lastChange !== documents.changes.version) this.touch(name);
     followed.lastChange = documents.changes.version;
     followed.tailBytes += ROW_BYTES + command.length;
     followed.enteredMs = timeMs;
@@ -106,28 +134,26 @@ export class FollowedDocuments {
 
   /**
    * Returns some of the snapshots that are due. While people type, a snapshot costs no more than the entries that it replaces. A deleted
-   * document gets one at once, so that its content leaves the table.
+   * document gets one at once, so that its content leaves the table. A snapshot that is large or has failed before comes alone.
    * @param nowMs - The database's time.
    */
-  dueSnapshots(nowMs: number): readonly Snapshot[] {
+  dueSnapshots(nowMs: number): readonly DueSnapshot[] {
     const { documents, clock, limits } = this.options;
-    const endMs = clock.now() + PACKING_MS;
-    const snapshots: Snapshot[] = [];
-    for (const [name, { tailBytes, snapshotBytes, enteredMs, lastChange }] of this.all) {
-      if (tailBytes === 0) continue;
+    const startMs = clock.now();
+    const snapshots: DueSnapshot[] = [];
+    let bytes = 0;
+    for (const [name, { tailBytes, snapshotBytes, enteredMs, attempts, dueMs }] of this.all) {
+      if (tailBytes === 0 || dueMs > startMs) continue;
+      const document = documents.documents.get(name);
       const isQuiet = nowMs - enteredMs >= (this.isCrowded ? limits.unusedMs : limits.quietMs);
       const isLong = tailBytes >= Math.max(limits.tailBytes, snapshotBytes);
-      if (!isQuiet && !isLong && documents.documents.get(name)?.exists === true) continue;
-      const state = packDocument({ document: documents.whole(name), lastChange });
-      snapshots.push({ name, state, isUndelivered: documents.changes.pending.has(name) });
-      if (clock.now() > endMs) break;
+      if (!isQuiet && !isLong && document?.exists === true) continue;
+      bytes += document?.bytes ?? 0;
+      const isAlone = attempts > 0 || bytes > LARGE_BYTES;
+      if (!isAlone || snapshots.length === 0) snapshots.push(this.snapshotOf(name));
+      if (isAlone || clock.now() > startMs + PACKING_MS) break;
     }
     return snapshots;
-  }
-
-  /** Notes that a snapshot is in the table. No entry may have been applied since it was taken. */
-  onSaved({ name, state }: Snapshot): void {
-    Object.assign(this.all.get(name)!, { snapshotBytes: state.length, tailBytes: 0 });
   }
 
   /** Forgets the documents that are no longer in use. */
@@ -136,17 +162,51 @@ export class FollowedDocuments {
     const [{ changes }, nowMs] = [documents, clock.now()];
     for (const [name, followed] of this.all) {
       const awaitsHook = hasHook && (isLeader ? changes.pending.has(name) : changes.awaited(name) !== undefined);
-      if (isInUse(name)) followed.usedMs = nowMs;
-      else if (awaitsHook || (isLeader && followed.tailBytes > 0)) continue;
+      if (isInUse(name)) {
+        followed.usedMs = nowMs;
+        this.touch(name);
+      } else if (awaitsHook || (isLeader && followed.tailBytes > 0)) continue;
       else if (this.isCrowded || nowMs - followed.usedMs >= limits.unusedMs) this.forget(name);
     }
   }
 
   clear(): void {
     for (const name of this.all.keys()) this.forget(name);
+    this.separate.clear();
+  }
+
+  private get isCrowded(): boolean {
+    const { documents, limits } = this.options;
+    return documents.storedBytes + documents.memoryBytes > limits.crowdedBytes;
+  }
+
+  private snapshotOf(name: string): DueSnapshot {
+    const [{ documents, clock, limits }, followed] = [this.options, this.all.get(name)!];
+    const { lastChange, tailBytes } = followed;
+    // The document gives way to the others before it is packed, because packing may fail too.
+    this.all.delete(name);
+    this.all.set(name, followed);
+    const pauseMs = Math.min(limits.quietMs, RETRY_MS * 2 ** followed.attempts++);
+    followed.dueMs = clock.now() + pauseMs;
+    const state = packDocument({ document: documents.whole(name), lastChange });
+    const end = (isSaved: boolean): void => {
+      followed.dueMs = clock.now() + (isSaved ? 0 : pauseMs);
+      if (!isSaved) return;
+      followed.attempts = 0;
+      followed.snapshotBytes = state.length;
+      // Further entries may have come while the snapshot was on its way.
+      followed.tailBytes -= tailBytes;
+    };
+    return { name, state, isUndelivered: documents.changes.pending.has(name), end };
+  }
+
+  private touch(name: string): void {
+    this.untouchedBytes -= this.untouched.get(name) ?? 0;
+    this.untouched.delete(name);
   }
 
   private forget(name: string): void {
+    this.touch(name);
     this.all.delete(name);
     this.options.documents.forget(name);
   }

@@ -1,49 +1,85 @@
-/** Makes the exchanges of table.ts with PostgreSQL, by calling the function in postgres-tables.ts. */
+/** Makes the calls of table.ts with PostgreSQL, by calling the function in postgres-tables.ts. */
 
-import type { Database } from "@quorate/postgres/database";
+import type { Database, QueryOptions } from "@quorate/postgres/database";
 
 import type { Revocation } from "../state/revocations.ts";
 import { DOCUMENT_TABLES, SCHEMA } from "./postgres-tables.ts";
-import type { Entry, News, TableAnswer, TableRequest, TableWrite } from "./table.ts";
+import type {
+  Entry,
+  FetchAnswer,
+  FetchRequest,
+  News,
+  SaveRequest,
+  TableAnswer,
+  TableRequest,
+  TableWrite,
+} from "./table.ts";
 
 type EntryJson = readonly [position: number, timeMs: number, name: string, command: string];
+type DocumentJson = readonly [state: string | null, entries: readonly EntryJson[], position: number];
 
 /** What the function `news` returns. Names and bytes are in Base64. */
 interface NewsJson extends Pick<News, "era" | "position" | "timeMs" | "isReset" | "instances"> {
   readonly entries: readonly EntryJson[];
   readonly revocations: readonly (readonly [scope: Revocation["scope"], name: string, epoch: number, timeMs: number])[];
   readonly messages: readonly (readonly [sender: string, data: string])[];
-  readonly documents: readonly (readonly [state: string | null, entries: readonly EntryJson[]])[];
+  readonly documents: readonly (DocumentJson | null)[];
   readonly backlog: readonly string[] | null;
 }
 
 /** The timeout of an exchange. Editors reconnect by themselves after 30 s of silence, so a longer one would be useless. */
 export const EXCHANGE_MS = 20_000;
+/** The timeout for saving snapshots and for fetching a large document. */
+const TRANSFER_MS = 60_000;
 
 /** @throws QuorateError `unavailable`, whose `outcome` says whether a write may have been committed, `refused` or `closed`. */
 export async function exchangeWith(database: Database, request: TableRequest): Promise<TableAnswer> {
   const { write, fetch, backlogAfter } = request;
-  const json = JSON.stringify({
+  const json = {
     ...request,
     write: write && writeJson(write),
     fetch: fetch.map(hexOf),
     backlogAfter: backlogAfter && hexOf(backlogAfter),
-  });
-  // The JSON needs no escaping, because everything that comes from the application or its users is hexadecimal or Base64.
-  const text = `SELECT ${SCHEMA}.exchange(${DOCUMENT_TABLES.version}, '${json}')`;
-  // A fetch could be repeated, but each attempt would then get only a part of the time, which a large document may need.
-  const answer = await database.query(text, { effect: write === undefined && fetch.length === 0 ? "none" : "once" });
+  };
+  const answer = await call(database, json, { effect: write === undefined ? "none" : "once" });
   // The cast is safe, because the function has checked that it has our version.
   const { writtenAfter, news } = JSON.parse(answer!) as { writtenAfter: number | null; news: NewsJson | null };
   return { writtenAfter: writtenAfter ?? undefined, news: news === null ? undefined : newsOf(news) };
 }
 
-function writeJson({ commands, unrevoked, revocations, snapshots, messages, presence }: TableWrite): object {
+/** @throws as {@link exchangeWith} does. */
+export async function saveTo(database: Database, request: SaveRequest): Promise<void> {
+  const snapshots = request.snapshots.map(({ name, isUndelivered, state }) => [
+    hexOf(name),
+    isUndelivered,
+    base64Of(state),
+  ]);
+  await transfer(database, { ...request, snapshots });
+}
+
+/** @throws as {@link exchangeWith} does. */
+export async function fetchFrom(database: Database, { era, name }: FetchRequest): Promise<FetchAnswer> {
+  // The cast is safe, because the function has checked that it has our version.
+  return documentOf(JSON.parse((await transfer(database, { era, name: hexOf(name) }))!) as DocumentJson);
+}
+
+/** Sends a request only once, so that it gets all of the time, and the other documents have their turns before a retry. */
+function transfer(database: Database, request: object): Promise<string | undefined> {
+  const retries = new AbortController();
+  const onSend = (): void => retries.abort();
+  return call(database, request, { effect: "once", timeoutMs: TRANSFER_MS, signal: retries.signal, onSend });
+}
+
+function call(database: Database, request: object, options: QueryOptions): Promise<string | undefined> {
+  const statement = `SELECT ${SCHEMA}.exchange(${DOCUMENT_TABLES.version}, $1)`;
+  return database.query(statement, { ...options, parameter: JSON.stringify(request) });
+}
+
+function writeJson({ commands, unrevoked, revocations, messages, presence }: TableWrite): object {
   return {
     commands: commands.map(({ name, command }) => [hexOf(name), base64Of(command)]),
     unrevoked: unrevoked.map(hexOf),
     revocations: revocations.map(({ scope, name }) => [scope, hexOf(name)]),
-    snapshots: snapshots.map(({ name, isUndelivered, state }) => [hexOf(name), isUndelivered, base64Of(state)]),
     messages: messages && base64Of(messages),
     presence,
   };
@@ -55,12 +91,13 @@ function newsOf(news: NewsJson): News {
     entries: news.entries.map(entryOf),
     revocations: news.revocations.map(([scope, name, epoch, timeMs]) => ({ scope, name: nameOf(name), epoch, timeMs })),
     messages: news.messages.map(([sender, data]) => ({ sender, data: bytesOf(data) })),
-    documents: news.documents.map(([state, entries]) => ({
-      state: state === null ? undefined : bytesOf(state),
-      entries: entries.map(entryOf),
-    })),
+    documents: news.documents.map((document) => (document === null ? "large" : documentOf(document))),
     backlog: news.backlog?.map(nameOf),
   };
+}
+
+function documentOf([state, entries, position]: DocumentJson): FetchAnswer {
+  return { state: state === null ? undefined : bytesOf(state), entries: entries.map(entryOf), position };
 }
 
 function entryOf([position, timeMs, name, command]: EntryJson): Entry {

@@ -5,7 +5,7 @@
 
 import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";
 
-import { ANSWER_BYTES, BACKLOG_NAMES, INSTANCE_MS, TRIM_MS } from "./table.ts";
+import { ANSWER_BYTES, BACKLOG_NAMES, INSTANCE_MS, LARGE_BYTES, TRIM_MS } from "./table.ts";
 
 export const SCHEMA = "quorate_documents";
 /** The advisory lock with which writers take turns. Its bytes spell "QDOC". */
@@ -18,7 +18,8 @@ const PAGE_BYTES = 8 << 20;
 const { define, index } = statementsIn(SCHEMA);
 
 const TABLES = [
-  `-- The last position in the log, and its time. Entries up to "trimmed" may have been deleted. "mark" was the position at "marked".
+  `-- The last position in the log, and its time. Entries up to "trimmed" may have been deleted.
+-- The next trimming goes up to "mark", which was the last position at the time "marked", so that all instances have had time to read.
 -- There is one row. It is found through its index, because its old versions pile up while a long transaction such as a dump is open.
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.head (
   position bigint PRIMARY KEY, time_ms bigint NOT NULL,
@@ -30,8 +31,9 @@ CREATE TABLE IF NOT EXISTS ${SCHEMA}.log (
   `-- Each document with its versions, as it was at a position of the log.
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.snapshots (
   name bytea PRIMARY KEY, position bigint NOT NULL, is_undelivered boolean NOT NULL, state bytea NOT NULL)`,
-  index("snapshots_by_position", "snapshots (position)"),
   index("snapshots_undelivered", "snapshots (name) WHERE is_undelivered"),
+  `-- The snapshots whose entries are still in the log. Trimming works through this list, so it never waits for a snapshot's row.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.untrimmed (position bigint, name bytea, PRIMARY KEY (position, name))`,
   `-- The last revocation of each user and document.
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.revocations (
   scope text, name bytea, epoch bigint NOT NULL, time_ms bigint NOT NULL, PRIMARY KEY (scope, name))`,
@@ -50,13 +52,15 @@ const FUNCTIONS = [
   define(
     `Notes that an instance is running, and deletes what all instances have had time to read.`,
     "heartbeat(instance text, instance_has_hook boolean, head_row record) RETURNS void",
-    `BEGIN
+    `DECLARE saved record;
+    BEGIN
       INSERT INTO instances VALUES (instance, instance_has_hook, now(), now()) ON CONFLICT (id) DO UPDATE SET seen = now();
       -- Times are compared in both directions, because the clock may have been set back.
       DELETE FROM instances WHERE 1000 * abs(date_part('epoch', now() - seen)) > ${INSTANCE_MS};
       IF 1000 * abs(date_part('epoch', now() - head_row.marked)) < ${TRIM_MS} THEN RETURN; END IF;
-      DELETE FROM log l USING snapshots s
-        WHERE s.position >= head_row.trimmed AND l.name = s.name AND l.position <= least(s.position, head_row.mark);
+      FOR saved IN DELETE FROM untrimmed WHERE position <= head_row.mark RETURNING * LOOP
+        DELETE FROM log WHERE name = saved.name AND position <= saved.position;
+      END LOOP;
       DELETE FROM messages WHERE position BETWEEN head_row.trimmed AND head_row.mark;
       UPDATE head SET trimmed = mark, mark = position, marked = now() WHERE position = head_row.position AND trimmed < position;
     END`,
@@ -85,14 +89,6 @@ const FUNCTIONS = [
         INSERT INTO revocations SELECT item->>0, decode(item->>1, 'hex'), greatest(max(epoch) + 1, 1000 * ms), ms FROM revocations
           ON CONFLICT (scope, name) DO UPDATE SET epoch = excluded.epoch, time_ms = excluded.time_ms;
       END LOOP;
-      FOR i IN 0 .. jsonb_array_length(w->'snapshots') - 1 LOOP
-        item := w->'snapshots'->i;
-        last := last + 1;
-        INSERT INTO snapshots AS s
-          VALUES (decode(item->>0, 'hex'), (request->>'position')::bigint, (item->>1)::boolean, decode(item->>2, 'base64'))
-          ON CONFLICT (name) DO UPDATE SET position = excluded.position, is_undelivered = excluded.is_undelivered, state = excluded.state
-          WHERE s.position < excluded.position;
-      END LOOP;
       IF w ? 'messages' THEN
         last := last + 1;
         INSERT INTO messages VALUES (last, request->>'instance', decode(w->>'messages', 'base64'));
@@ -111,6 +107,36 @@ const FUNCTIONS = [
     END`,
   ),
   define(
+    `Stores snapshots. They have no place in the order of the log, so this does not take the writers' lock.`,
+    "save(request jsonb) RETURNS void",
+    `DECLARE taken bigint := request->>'position'; item jsonb;
+    BEGIN
+      FOR i IN 0 .. jsonb_array_length(request->'snapshots') - 1 LOOP
+        item := request->'snapshots'->i;
+        INSERT INTO snapshots AS s VALUES (decode(item->>0, 'hex'), taken, (item->>1)::boolean, decode(item->>2, 'base64'))
+          ON CONFLICT (name) DO UPDATE SET position = excluded.position, is_undelivered = excluded.is_undelivered, state = excluded.state
+          WHERE s.position < excluded.position;
+        IF FOUND THEN INSERT INTO untrimmed VALUES (taken, decode(item->>0, 'hex')) ON CONFLICT DO NOTHING; END IF;
+      END LOOP;
+    END`,
+  ),
+  define(
+    `Returns a document's snapshot, its entries since and the end of the log, or NULL if the document exceeds a given size.`,
+    "read_document(wanted bytea, most_bytes bigint) RETURNS json STABLE",
+    `DECLARE taken bigint; bytes bigint;
+    BEGIN
+      SELECT coalesce(s.position, 0), coalesce(length(s.state), 0) INTO taken, bytes
+        FROM (SELECT) one LEFT JOIN snapshots s ON s.name = wanted;
+      bytes := bytes + (SELECT coalesce(sum(length(command)), 0) FROM log WHERE name = wanted AND position > taken);
+      IF bytes > most_bytes THEN RETURN NULL; END IF;
+      RETURN json_build_array(
+        (SELECT encode(state, 'base64') FROM snapshots WHERE name = wanted),
+        ARRAY(SELECT ${ENTRY}
+          FROM log l WHERE l.name = wanted AND l.position > taken ORDER BY l.name, l.position),
+        (SELECT position FROM ${HEAD}));
+    END`,
+  ),
+  define(
     `Returns what has happened after the position "known". If that is NULL or too far back, the instance has to start over.
     The function is STABLE so that all its statements see the same commits.`,
     "news(request jsonb, era text, known bigint, most_bytes bigint) RETURNS json STABLE",
@@ -126,13 +152,9 @@ const FUNCTIONS = [
         known := NULL;
       END IF;
       FOR i IN 0 .. jsonb_array_length(request->'fetch') - 1 LOOP
-        wanted := decode(request->'fetch'->>i, 'hex');
-        SELECT json_build_array(encode(s.state, 'base64'), ARRAY(
-            SELECT ${ENTRY}
-            FROM log l WHERE l.name = wanted AND l.position > coalesce(s.position, 0) ORDER BY l.name, l.position))
-          INTO document FROM (SELECT) one LEFT JOIN snapshots s ON s.name = wanted;
+        document := read_document(decode(request->'fetch'->>i, 'hex'), ${LARGE_BYTES});
         documents := documents || document;
-        bytes := bytes + octet_length(document::text);
+        bytes := bytes + coalesce(octet_length(document::text), 0);
         EXIT WHEN bytes > ${PAGE_BYTES};
       END LOOP;
       IF request ? 'backlogAfter' THEN
@@ -155,7 +177,7 @@ const FUNCTIONS = [
     END`,
   ),
   define(
-    `The one function that instances call.`,
+    `The one function that instances call. A request with a "name" fetches that document, and one with "snapshots" saves those.`,
     `exchange(client_version int, request jsonb) RETURNS json
   SET search_path = ${SCHEMA}, pg_temp ${FUNCTION_SETTINGS}
   SET enable_hashjoin = off SET enable_mergejoin = off SET lock_timeout = '2s'`,
@@ -165,8 +187,9 @@ const FUNCTIONS = [
       -- A failover leads to a server with another start time, and a restore puts the table into another file.
       era := floor(1e3 * date_part('epoch', pg_postmaster_start_time()))::bigint || ' ' || pg_relation_filepath(to_regclass('head'));
       IF era IS DISTINCT FROM request->>'era' THEN
+        IF request ?| '{name,snapshots}' THEN RAISE 'the database has restarted or was replaced'; END IF;
         -- A restore adds each primary key after that table's rows.
-        IF EXISTS (SELECT FROM unnest('{head,log,snapshots,revocations,instances,messages}'::text[]) AS name
+        IF EXISTS (SELECT FROM unnest('{head,log,snapshots,untrimmed,revocations,instances,messages}'::text[]) AS name
             WHERE to_regclass(name || '_pkey') IS NULL) THEN
           RAISE 'the restore of the tables in ${SCHEMA} has not finished' USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
@@ -176,7 +199,11 @@ const FUNCTIONS = [
           INSERT INTO head SELECT 0, 0, 0, 0, now() WHERE NOT EXISTS (SELECT FROM head);
         END IF;
       END IF;
-      IF NOT request ? 'write' THEN
+      IF request ? 'name' THEN
+        RETURN read_document(decode(request->>'name', 'hex'), NULL);
+      ELSIF request ? 'snapshots' THEN
+        PERFORM save(request);
+      ELSIF NOT request ? 'write' THEN
         answer := news(request, era, known, ${ANSWER_BYTES});
         IF answer IS NULL THEN RAISE 'the row in ${SCHEMA}.head was deleted: restore all tables of that schema, or TRUNCATE all'; END IF;
       ELSIF known IS NOT NULL THEN

@@ -21,10 +21,11 @@ import { type Call, documentsOf, TableBatch } from "./table-batch.ts";
 import { TablePeers } from "./table-peers.ts";
 import {
   BACKLOG_NAMES,
-  type Exchange,
+  type FetchAnswer,
   type FetchedDocument,
   INSTANCE_MS,
   type News,
+  type Table,
   type TableAnswer,
   type TableRequest,
   type TableWrite,
@@ -33,7 +34,7 @@ import {
 export interface TableLogOptions extends FollowingOptions {
   /** A name that no other instance has, or has ever had. */
   readonly instance: string;
-  readonly exchange: Exchange;
+  readonly table: Table;
   /** Whether {@link TableLog.onHint} is called for the other instances' writes at the moment. */
   readonly isListening: () => boolean;
   readonly onWarning: (text: string) => void;
@@ -72,6 +73,7 @@ export class TableLog implements DocumentLog {
   private readonly options: TableLogOptions;
   private readonly followed: FollowedDocuments;
   private readonly next: NextRun;
+  private readonly nextSave: NextRun;
   private listener!: LogListener;
   /** How far the store has applied the log. The era is "" until the first answer. */
   private era = "";
@@ -84,6 +86,9 @@ export class TableLog implements DocumentLog {
   /** The write that has been sent, until its entries have been applied. */
   private batch: TableBatch | undefined;
   private isExchanging = false;
+  private isSaving = false;
+  /** Whether a call or a read waits for an exchange, and not for a separate fetch. */
+  private hasCallers = false;
   /** Whether the next exchange must be a read. Reads and writes take turns if both are needed. */
   private mustRead = true;
   /** The highest position of which a notification has told since the last exchange began. */
@@ -100,7 +105,9 @@ export class TableLog implements DocumentLog {
     const { clock, instance } = options;
     this.options = options;
     this.followed = new FollowedDocuments(options);
-    this.next = new NextRun({ clock, atEnd: (run) => void clock.soon(run) }, () => this.exchange());
+    const schedule = { clock, atEnd: (run: () => void) => void clock.soon(run) };
+    this.next = new NextRun(schedule, () => this.exchange());
+    this.nextSave = new NextRun(schedule, () => this.guarded(() => this.save()));
     this.peers = new TablePeers(instance, () => {
       this.dueMs.messages = Math.min(this.dueMs.messages, clock.now() + MESSAGE_MS);
       this.schedule();
@@ -119,12 +126,14 @@ export class TableLog implements DocumentLog {
   catchUp(name: string | undefined, reply: Read["reply"]): void {
     if (this.isClosed) return reply(false);
     this.reads.add({ name, reply });
+    this.hasCallers = true;
     this.schedule();
   }
 
   execute(command: DocumentCommand, reply: Reply<DocumentResult>): void {
     if (this.isClosed) return reply(NOT_EXECUTED);
     this.calls.add({ command, reply });
+    this.hasCallers = true;
     this.schedule();
   }
 
@@ -137,6 +146,7 @@ export class TableLog implements DocumentLog {
   close(): void {
     this.isClosed = true;
     this.next.cancel();
+    this.nextSave.cancel();
     this.failAll();
   }
 
@@ -144,8 +154,8 @@ export class TableLog implements DocumentLog {
   leave(onLeft: () => void): void {
     this.onLeft = onLeft;
     if (this.isExchanging) return;
-    const nothing = { commands: [], unrevoked: [], revocations: [], snapshots: [] };
-    this.options.exchange(
+    const nothing = { commands: [], unrevoked: [], revocations: [] };
+    this.options.table.exchange(
       this.requestOf({ ...nothing, messages: this.peers.take(), presence: "leaving" }),
       onLeft,
       onLeft,
@@ -153,13 +163,14 @@ export class TableLog implements DocumentLog {
   }
 
   private get needsFetch(): boolean {
-    return this.followed.wanted.size > 0 || (this.backlogAfter !== undefined && !this.followed.isCrowded);
+    const { wanted, separate, hasRoomForBacklog } = this.followed;
+    return wanted.size > 0 || separate.hasArrived || (this.backlogAfter !== undefined && hasRoomForBacklog);
   }
 
   private schedule(): void {
     if (this.isExchanging || this.isClosed) return;
     const { heartbeat, messages, poll } = this.dueMs;
-    const isDue = this.size > 0 || this.mustRead || this.needsFetch || this.hinted > this.position;
+    const isDue = this.hasCallers || this.mustRead || this.needsFetch || this.hinted > this.position;
     this.next.at(Math.max(this.retryMs, isDue ? -Infinity : Math.min(heartbeat, messages, poll)));
   }
 
@@ -182,24 +193,73 @@ export class TableLog implements DocumentLog {
       }
       this.isExchanging = false;
       if (this.onLeft !== undefined) this.leave(this.onLeft);
-      this.schedule();
+      this.proceed();
     };
-    this.options.exchange(
+    this.options.table.exchange(
       request,
       (answer) => end(() => this.onAnswer(request, answer, reads)),
       (reason, isDefinite) =>
         end(() => {
           if (this.era !== "") this.options.onWarning(reason);
+          // One of the documents may be the cause, and must not make the next exchange fail too.
+          for (const name of request.fetch) this.followed.setApart(name);
           this.onFailure(isDefinite && request.write !== undefined);
         }),
     );
+  }
+
+  /** Begins what has become possible now that an exchange or a separate fetch has ended. */
+  private proceed(): void {
+    if (this.isClosed) return;
+    const { separate, hasRoomForBacklog } = this.followed;
+    const needs = [
+      ...Array.from(this.calls, ({ command }) => documentsOf(command)),
+      ...Array.from(this.reads, ({ name }) => (name === undefined ? [] : [name])),
+    ];
+    this.hasCallers = needs.some((names) => !names.some((name) => separate.has(name)));
+    const name = separate.begin(needs.flat(), this.isLeader && hasRoomForBacklog, this.options.clock.now());
+    if (name !== undefined) this.fetch(name);
+    this.schedule();
+  }
+
+  private fetch(name: string): void {
+    const { table, clock } = this.options;
+    const end = (answer?: FetchAnswer): void => {
+      this.followed.separate.end(answer, clock.now());
+      this.proceed();
+    };
+    table.fetch({ era: this.era, name }, end, (reason) => {
+      // If the instance has started over meanwhile, it may have the document by now.
+      if (!this.isClosed && this.followed.separate.has(name))
+        this.failDocument(name, `the document ${name} cannot be read: ${reason}`);
+      end();
+    });
+  }
+
+  /** Saves some of the snapshots that are due. A failure fails no call, because the log still has the entries. */
+  private save(): void {
+    if (this.isSaving || this.isClosed || !this.isLeader) return;
+    const [{ table, clock, onWarning }, { era, position }] = [this.options, this];
+    const snapshots = this.followed.dueSnapshots(this.nowMs);
+    if (snapshots.length === 0) return;
+    this.isSaving = true;
+    const end = (failure?: string): void => {
+      this.isSaving = false;
+      if (this.isClosed) return;
+      for (const snapshot of snapshots) snapshot.end(failure === undefined);
+      this.nextSave.at(clock.now() + SNAPSHOT_MS);
+      // If several snapshots have failed together, the retries will show which of them is the cause.
+      if (failure !== undefined && snapshots.length === 1)
+        onWarning(`the snapshot of ${snapshots[0]!.name} was not saved, and will be tried again: ${failure}`);
+    };
+    table.save({ era, position, snapshots }, () => end(), end);
   }
 
   private requestOf(write: TableWrite | undefined): TableRequest {
     const [{ instance, hasHook, documents }, { era, position, followed }] = [this.options, this];
     const request = { instance, hasHook, era, position, epoch: documents.revocations.epoch };
     if (write !== undefined) return { ...request, write, fetch: [] };
-    const backlogAfter = followed.wanted.size > 0 || followed.isCrowded ? undefined : this.backlogAfter;
+    const backlogAfter = followed.wanted.size < FETCHED && followed.hasRoomForBacklog ? this.backlogAfter : undefined;
     return { ...request, fetch: [...followed.wanted].slice(0, FETCHED), backlogAfter };
   }
 
@@ -219,15 +279,12 @@ export class TableLog implements DocumentLog {
     // This is the only safe moment to forget documents, because no write waits for its entries.
     if (isHeartbeat) followed.sweep(this.isLeader, (name) => needed.has(name) || this.listener.isOpen(name));
     if (batch.calls.size === 0 && !isHeartbeat && nowMs < dueMs.messages) return undefined;
-    let snapshots: TableWrite["snapshots"] = [];
-    if (isHeartbeat && this.isLeader && batch.bytes <= WRITE_BYTES)
-      this.guarded(() => (snapshots = followed.dueSnapshots(this.nowMs)));
-    if (isHeartbeat) dueMs.heartbeat = clock.now() + (snapshots.length > 0 ? SNAPSHOT_MS : HEARTBEAT_MS);
+    if (isHeartbeat) dueMs.heartbeat = clock.now() + HEARTBEAT_MS;
     dueMs.messages = Infinity;
     this.batch = batch;
     const { commands, revocations, unrevoked } = batch;
     const presence = isHeartbeat ? "staying" : undefined;
-    return { commands, revocations, unrevoked: [...unrevoked], snapshots, messages: this.peers.take(), presence };
+    return { commands, revocations, unrevoked: [...unrevoked], messages: this.peers.take(), presence };
   }
 
   private onAnswer(request: TableRequest, { writtenAfter, news }: TableAnswer, reads: readonly Read[]): void {
@@ -235,7 +292,7 @@ export class TableLog implements DocumentLog {
     this.isCutOff = false;
     if (writtenAfter !== undefined) {
       this.batch!.writtenAfter = writtenAfter;
-      for (const snapshot of write!.snapshots) followed.onSaved(snapshot);
+      if (write!.presence === "staying") this.nextSave.at(-Infinity);
     } else if (write !== undefined) {
       // Nothing was written, so the calls go into a later write.
       this.batch = undefined;
@@ -262,12 +319,18 @@ export class TableLog implements DocumentLog {
     for (const revocation of news.revocations) documents.revocations.set(revocation);
     if (news.revocations.length > 0) documents.onRevoked();
     for (const entry of news.entries) {
+      followed.separate.onEntry(entry);
       const result = followed.apply(entry);
       if (result !== undefined) this.batch?.onApplied(entry.position, result);
       if (this.isLeader) followed.use(entry.name);
     }
     // The fetched documents come after the entries, because they already include those.
-    for (const [at, document] of news.documents.entries()) this.follow(fetch[at]!, document);
+    for (const [at, document] of news.documents.entries()) {
+      if (document === "large") followed.setApart(fetch[at]!);
+      else this.follow(fetch[at]!, document);
+    }
+    const arrived = followed.separate.take(news.position);
+    if (arrived !== undefined) this.follow(arrived.name, arrived);
     if (news.backlog !== undefined && this.isLeader) {
       for (const name of news.backlog) followed.use(name);
       this.backlogAfter = news.backlog[BACKLOG_NAMES - 1];
@@ -293,7 +356,12 @@ export class TableLog implements DocumentLog {
 
   private follow(name: string, document: FetchedDocument): void {
     if (this.followed.add(name, document)) return this.listener.onFetched(name);
-    this.options.onWarning(`the snapshot of the document ${name} is damaged in the database`);
+    this.failDocument(name, `the snapshot of the document ${name} is damaged in the database`);
+  }
+
+  /** Fails the reads and calls that wait for a document to be fetched. */
+  private failDocument(name: string, warning: string): void {
+    this.options.onWarning(warning);
     for (const read of [...this.reads].filter((each) => each.name === name)) this.endRead(read, false);
     for (const call of [...this.calls].filter(({ command }) => documentsOf(command).includes(name)))
       this.endCall(call, NOT_EXECUTED);
@@ -311,7 +379,6 @@ export class TableLog implements DocumentLog {
     if (isUnwritten) this.batch = undefined;
     this.isCutOff = this.mustRead = true;
     this.retryMs = this.options.clock.now() + RETRY_MS;
-    // A document that is too large to arrive in time must not make all further reads fail.
     this.followed.wanted.clear();
     this.lead(false);
     this.failAll();

@@ -1,6 +1,7 @@
 /**
  * What an instance can ask of the database that holds the log. PostgreSQL implements this (postgres-tables.ts), and so does the
- * simulator. There is one call, the _exchange_: a transaction that may write, and that returns what the instance has not seen yet.
+ * simulator. The main call is the _exchange_: a transaction that may write, and that returns what the instance has not seen yet.
+ * Snapshots and large documents travel in calls of their own, which take no lock, so that their size or failure holds up no exchange.
  */
 
 import type { Revocation } from "../state/revocations.ts";
@@ -11,6 +12,8 @@ export const INSTANCE_MS = 6000;
 export const TRIM_MS = 15_000;
 /** An instance that lags by more than this has to start over. An answer must fit into a string, together with a document. */
 export const ANSWER_BYTES: number = 128 << 20;
+/** A document of more than this size is _large_. It is fetched and saved by itself. */
+export const LARGE_BYTES: number = 2 << 20;
 /** The most names in one page of the backlog. */
 export const BACKLOG_NAMES = 64;
 
@@ -37,7 +40,6 @@ export interface TableWrite {
   /** The users and documents of the edits. Nothing is written if one of them was revoked after the request's `epoch`. */
   readonly unrevoked: readonly string[];
   readonly revocations: readonly Pick<Revocation, "scope" | "name">[];
-  readonly snapshots: readonly Snapshot[];
   /** Bytes for the other instances. */
   readonly messages: Uint8Array | undefined;
   /** `staying` is a heartbeat. */
@@ -83,7 +85,7 @@ export interface News {
   /** The running instances, with the leader first. That is the oldest one with a `change` hook, or else the oldest of all. */
   readonly instances: readonly string[];
   /** The documents of `fetch` in their order. The last ones are left out if the answer gets long. */
-  readonly documents: readonly FetchedDocument[];
+  readonly documents: readonly (FetchedDocument | "large")[];
   /** Documents that may need the leader, in the order of their names: those with entries, or with changes for its hook. */
   readonly backlog: readonly string[] | undefined;
 }
@@ -95,9 +97,27 @@ export interface TableAnswer {
   readonly news: News | undefined;
 }
 
+export interface SaveRequest extends Pick<News, "era" | "position"> {
+  readonly snapshots: readonly Snapshot[];
+}
+
+export interface FetchRequest extends Pick<News, "era"> {
+  readonly name: string;
+}
+
+/** A document, and the end of the log at the moment when it was read. */
+export interface FetchAnswer extends FetchedDocument, Pick<News, "position"> {}
+
 /** Calls either `reply` or `fail`, later and within a timeout. A write that has failed may still commit, unless `isDefinite` is set. */
-export type Exchange = (
-  request: TableRequest,
-  reply: (answer: TableAnswer) => void,
+export type TableCall<Request, Answer> = (
+  request: Request,
+  reply: (answer: Answer) => void,
   fail: (reason: string, isDefinite: boolean) => void,
 ) => void;
+
+/** An instance makes one call of each kind at a time. `save` and `fetch` fail if their era has ended. */
+export interface Table {
+  readonly exchange: TableCall<TableRequest, TableAnswer>;
+  readonly save: TableCall<SaveRequest, void>;
+  readonly fetch: TableCall<FetchRequest, FetchAnswer>;
+}

@@ -75,6 +75,15 @@ export const BUGS: readonly TableBug[] = [
     },
   },
   {
+    name: "fetch-misses-entries",
+    sentence: "a document that is fetched separately gets the entries that came while it was on its way",
+    breaks: DIVERGES,
+    ...SEARCH,
+    inLog(log) {
+      log["followed"].separate.onEntry = () => {};
+    },
+  },
+  {
     name: "new-leader-skips-backlog",
     sentence: "a new leader delivers and compacts what earlier ones have left",
     breaks: ["liveness"],

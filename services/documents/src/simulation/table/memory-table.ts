@@ -3,8 +3,11 @@
 import {
   BACKLOG_NAMES,
   type Entry,
+  type FetchAnswer,
+  type FetchRequest,
   INSTANCE_MS,
   type News,
+  type SaveRequest,
   type Snapshot,
   type TableAnswer,
   type TableRequest,
@@ -30,6 +33,8 @@ const TRIM_MS = 700;
 /** The answer to a write has no news if those have more entries than this. */
 const SHORT_ENTRIES = 3;
 const PAGE_DOCUMENTS = 2;
+/** It is low, so that many documents are fetched separately. */
+const LARGE_BYTES = 150;
 
 export class MemoryTable {
   era = "1";
@@ -68,6 +73,23 @@ export class MemoryTable {
     return { writtenAfter, news: news.isReset || news.entries.length > SHORT_ENTRIES ? undefined : news };
   }
 
+  /** Returns undefined if the request's era has ended. */
+  save({ era, position, snapshots: given }: SaveRequest): true | undefined {
+    if (era !== this.era) return undefined;
+    const snapshots = new Map(this.rows.snapshots);
+    for (const each of given)
+      if (this.snapshotAt(each.name) < position) snapshots.set(each.name, { ...each, position });
+    this.rows = { ...this.rows, snapshots };
+    return true;
+  }
+
+  /** Returns undefined if the request's era has ended. */
+  fetch({ era, name }: FetchRequest): FetchAnswer | undefined {
+    const { position, snapshots, log } = this.rows;
+    const entries = log.filter((each) => each.name === name && each.position > this.snapshotAt(name));
+    return era === this.era ? { position, state: snapshots.get(name)?.state, entries } : undefined;
+  }
+
   isNear({ era, position }: TableRequest): boolean {
     return era === this.era && position >= this.rows.trimmed && position <= this.rows.position;
   }
@@ -78,17 +100,11 @@ export class MemoryTable {
     const entries = write.commands.map((each, at) => ({ ...each, timeMs, position: rows.position + at + 1 }));
     entries.forEach(this.onEntry);
     const epoch = Math.max(1000 * timeMs, (rows.revocations.at(-1)?.epoch ?? 0) + 1);
-    const snapshots = new Map(rows.snapshots);
-    for (const each of write.snapshots) {
-      if (this.snapshotAt(each.name) < request.position)
-        snapshots.set(each.name, { ...each, position: request.position });
-    }
     this.rows = {
       ...rows,
-      position: rows.position + entries.length + write.revocations.length + write.snapshots.length,
+      position: rows.position + entries.length + write.revocations.length,
       log: [...rows.log, ...entries],
       history: [...rows.history, ...entries],
-      snapshots,
       revocations: [
         ...rows.revocations,
         ...write.revocations.map((each, at) => ({ ...each, timeMs, epoch: epoch + at })),
@@ -125,12 +141,11 @@ export class MemoryTable {
       revocations: revocations.filter(({ epoch }) => isReset || epoch > request.epoch),
       messages: [],
       instances: [...this.instances.keys()],
-      documents: request.fetch
-        .slice(0, PAGE_DOCUMENTS)
-        .map((name) => ({
-          state: snapshots.get(name)?.state,
-          entries: log.filter((each) => each.name === name && each.position > this.snapshotAt(name)),
-        })),
+      documents: request.fetch.slice(0, PAGE_DOCUMENTS).map((name) => {
+        const document = this.fetch({ era: this.era, name })!;
+        const bytes = document.entries.reduce((sum, { command }) => sum + command.length, document.state?.length ?? 0);
+        return bytes > LARGE_BYTES ? "large" : document;
+      }),
       backlog: backlogAfter === undefined ? undefined : backlog(backlogAfter),
     };
   }

@@ -16,7 +16,7 @@ import {
 import type { DocumentGateway } from "../../gateway/gateway.ts";
 import { copyOf } from "../../hooks/readable.ts";
 import { TableLog } from "../../log/table-log.ts";
-import type { Entry, Exchange } from "../../log/table.ts";
+import type { Entry, Table, TableCall } from "../../log/table.ts";
 import { commandCodec } from "../../state/commands.ts";
 import { DocumentStore } from "../../state/document-store.ts";
 import { differenceOf, replacing } from "../../state/restoring.ts";
@@ -44,9 +44,11 @@ interface Instance {
   readonly gateway: DocumentGateway;
 }
 
-const LIMITS = { unusedMs: 300, quietMs: 1500, tailBytes: 500 };
+const LIMITS = { unusedMs: 300, quietMs: 1500, tailBytes: 500, crowdedBytes: 1 << 20 };
 /** The longest time that a request or an answer usually travels, and the longest after which a failed write commits. */
 const [TRAVEL_MS, LATE_MS] = [30, 1500];
+/** Snapshots and large documents travel for longer, so that exchanges overtake them. */
+const TRANSFER_MS = 120;
 
 export class TableWorkload implements ServiceWorkload<DocumentStore, Request, never> {
   private readonly run: Run;
@@ -78,9 +80,9 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
       limits: LIMITS,
       instance: `${++this.count}`,
       hasHook: true,
-      exchange: this.exchangeOf(host),
+      table: this.tableOf(host),
       isListening: () => false,
-      onWarning: (text) => text !== "lost" && this.run.mark("started-over"),
+      onWarning: (text) => !text.endsWith("lost") && this.run.mark("started-over"),
       onError: rethrow,
     });
     const gateway = simulatedGateway({ ...host, machine: store }, this.run, {
@@ -127,20 +129,40 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
     return this.table.rows.log.length > 0 ? "the log has entries that no snapshot has replaced" : undefined;
   }
 
-  private exchangeOf({ clock, random }: Host): Exchange {
+  private tableOf(host: Host): Table {
     const { run, table } = this;
+    return {
+      exchange: this.callOf(host, TRAVEL_MS, (request) => {
+        const answer = table.exchange(this.bug?.inRequest?.(request, table) ?? request, 1 + Math.floor(run.now));
+        if (answer.writtenAfter !== undefined) run.served();
+        return answer;
+      }),
+      save: (request, reply, fail) =>
+        this.callOf(host, TRANSFER_MS, () => table.save(request))(request, () => reply(), fail),
+      fetch: this.callOf(host, TRANSFER_MS, (request) => {
+        const answer = table.fetch(request);
+        if (answer?.state !== undefined) run.mark("snapshot-fetched");
+        return answer;
+      }),
+    };
+  }
+
+  /** @param execute - Returns undefined if the database refuses the request. */
+  private callOf<Asked, Answer>(
+    { clock, random }: Host,
+    travelMs: number,
+    execute: (request: Asked) => Answer | undefined,
+  ): TableCall<Asked, Answer> {
     return (request, reply, fail) => {
-      const execute = () => table.exchange(this.bug?.inRequest?.(request, table) ?? request, 1 + Math.floor(run.now));
-      clock.after(random.below(TRAVEL_MS), () => {
+      clock.after(random.below(travelMs), () => {
         if (!this.isReliable && random.chance(1, 50)) {
           const isDefinite = random.chance(1, 3);
-          if (!isDefinite) run.after(random.below(LATE_MS), execute);
+          if (!isDefinite) this.run.after(random.below(LATE_MS), () => execute(request));
           return fail("lost", isDefinite);
         }
-        const answer = execute();
-        if (answer.writtenAfter !== undefined) run.served();
-        if (answer.news?.documents.some(({ state }) => state !== undefined)) run.mark("snapshot-fetched");
-        clock.after(random.below(!this.isReliable && random.chance(1, 200) ? 2 * LATE_MS : TRAVEL_MS), () =>
+        const answer = execute(request);
+        if (answer === undefined) return fail("lost", true);
+        clock.after(random.below(!this.isReliable && random.chance(1, 200) ? 2 * LATE_MS : travelMs), () =>
           reply(answer),
         );
       });
