@@ -59,7 +59,7 @@ export class Documents {
    * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
    *   cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20 s, or `cancelled`.
    * @example
-   * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
+   * const documents = await Documents.start({ database: process.env.DATABASE_URL, authenticate });
    */
   static async start<Context = unknown>(options: DocumentsOptions<Context>): Promise<Documents> {
     // The cast is safe because the hooks receive only the contexts that the application itself has supplied.
