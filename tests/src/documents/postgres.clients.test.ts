@@ -115,6 +115,19 @@ test("a snapshot that arrives late does not replace a newer one", async (t) => {
   assert.ok((await next.content.text("page")) === text);
 });
 
+test("a snapshot that arrives after the tables were replaced is refused", async (t) => {
+  const { sql, behindProxy } = await newDatabase();
+  const { content, documents, proxy } = await behindProxy(t);
+  await content.write("page", { text: "draft" });
+  const delayed = proxy.delayRequest('"snapshots":[["');
+  await documents.delete("page");
+  const deliver = await delayed;
+  await documents.close();
+  await sql("TRUNCATE head, log, snapshots, untrimmed");
+  await deliver();
+  assert.equal(await sql("SELECT count(*) FROM snapshots"), "0");
+});
+
 test("trimming keeps the entries after a snapshot, and a large document is read from both", async (t) => {
   const [{ database, sql }, text] = [await newDatabase(), randomBytes(3 << 20).toString("base64")];
   const { content } = await startInstance(t, { database });
