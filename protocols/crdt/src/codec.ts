@@ -31,7 +31,7 @@ import { type Field, readSchema, type UsedFields, writeSchema } from "./schema.t
 import { MapType } from "./types/map.ts";
 import { type AnyType } from "./types/type.ts";
 
-const VERSION = 2;
+const VERSION = 3;
 
 /**
  * Maximum nesting depth of stores. It must fit JSON with {@link MAX_NESTING} levels, each of which takes four levels of

@@ -25,9 +25,8 @@ export interface Crdt<Value, Handle> {
 
   /**
    * Edits the value. All calls on the handle together form one change.
-   * @param wallMs - The wall clock, for last-writer-wins types. Without it, only logical time orders the writes. A
-   *   write still overrides all those that its replica has seen. Of two concurrent writes, the one with the longer
-   *   chain of writes before it wins.
+   * @param wallMs - The wall clock, which decides between concurrent writes to last-writer-wins types. Without it, the
+   *   write with the longer chain of writes before it wins. Either way, a write overrides all that its replica has seen.
    */
   mutate(edit: (handle: Handle) => void, wallMs?: number): void;
 

@@ -24,7 +24,7 @@ export type CrdtErrorCode =
   /** More actors than the limits allow. */
   | "tooManyActors";
 
-/** Received bytes were rejected; the replica is unchanged. */
+/** Received bytes, or the first edit of one actor too many, were rejected; the replica is unchanged. */
 export class CrdtError extends Error {
   override readonly name = "CrdtError";
   readonly code: CrdtErrorCode;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Random } from "@quorate/kernel";
 import fc from "fast-check";
 
-import { between, branchOf, type Extent, isPosition, MAX_POSITION } from "./position.ts";
+import { between, isPosition } from "./position.ts";
 
-/** An actor that inserts elements. Each branch that it creates is named by the author's name and a number. */
+/** An actor that inserts elements. */
 class Author {
   readonly name: string;
-  private readonly own = new Map<string, Extent>();
   private count = 0;
 
   constructor(name: string) {
@@ -16,7 +16,11 @@ class Author {
   }
 
   place(left: string | undefined, right: string | undefined): string {
-    return between(left, right, this.own, () => branchOf(this.name, ++this.count));
+    return between(left, right, { actor: this.name, counter: ++this.count });
+  }
+
+  insert(list: string[], index: number): void {
+    list.splice(index, 0, this.place(list[index - 1], list[index]));
   }
 
   /**
@@ -104,11 +108,51 @@ test("positions stay short: runs in either direction, two alternating actors, an
   assert.ok(Math.max(...random.map(({ length }) => length)) < 600);
 });
 
-test("invalid positions are rejected", () => {
-  const step = "a.1:n0";
-  for (const wrong of ["", "x", step, `${step}0`, `${step}3`, `:n01`, `a:`, `${step}1${step}1`, "a:n-1", "a:z1"]) {
-    assert.ok(!isPosition(wrong), wrong);
+test("after any history, a run stays together, in whatever order it is inserted and whatever the others have removed", () => {
+  for (let seed = 1; seed <= 1500; seed++) {
+    const random = new Random(seed);
+    const authors = ["a", "b", "c"].map((name) => new Author(name));
+    let list: string[] = [];
+    for (let round = 0; round < 4; round++) {
+      const base = list;
+      const runs = authors.map((author) => {
+        const seen = base.filter(() => random.chance(2, 3));
+        const [start, length] = [random.below(seen.length + 1), 1 + random.below(4)];
+        for (let i = 0; i < length; i++) author.insert(seen, start + random.below(i + 1));
+        assert.deepEqual(seen, seen.toSorted(), `seed ${seed}`);
+        return seen.slice(start, start + length);
+      });
+      list = [...base, ...runs.flat()].toSorted();
+      for (const run of runs) assert.ok(together(run, list), `seed ${seed}`);
+      list = list.filter(() => random.chance(2, 3));
+    }
   }
-  assert.ok(isPosition(`${step}0${step}1`));
-  assert.ok(!isPosition(`${"a".repeat(MAX_POSITION)}:n01`));
+});
+
+for (const [where, indexIn, longest] of [
+  ["at the start", () => 0, 13],
+  ["at the end", (length: number) => length, 13],
+  ["after the first element", () => 1, 23],
+  ["before the last element", (length: number) => length - 1, 23],
+] as const) {
+  test(`positions stay short if each insertion ${where} has a new actor`, () => {
+    const list = new Author("a").run([], 0, 2);
+    for (let i = 0; i < 4000; i++) new Author(String(i)).insert(list, indexIn(list.length));
+    assert.deepEqual(list, list.toSorted());
+    assert.ok(list.every(({ length }) => length <= longest));
+  });
+}
+
+test("in the worst case, between the two latest insertions, a position grows by five characters each time", () => {
+  const [author, list] = [new Author("9f2c41d07be3"), [] as string[]];
+  for (let i = 0; i < 400; i++) author.insert(list, list.length >> 1);
+  assert.ok(list.every(({ length }) => length <= 5 * 400));
+});
+
+test("invalid positions are rejected, and long ones are not", () => {
+  const step = "na:o1n";
+  const paths = ["", "x", step, `${step}0`, `${step}3`, "n:o1n1", "na:", `${step}1nb:o1n1`, `${step}0${step}1`];
+  const integers = ["o0", "p01", "mz", "o-", "oA", "y11111111111"].map((rank) => `${rank}a:o1n1`);
+  for (const wrong of [...paths, ...integers]) assert.ok(!isPosition(wrong), wrong);
+  assert.ok(isPosition(`${step}${"0n:o1n".repeat(20_000)}1`));
 });

@@ -1,193 +1,170 @@
 /**
- * Dense position identifiers for lists: between any two there is another one. Each is a string, and
- * sorting the strings gives the order of the list.
+ * Dense position identifiers for lists: between any two there is another one. Each is a string, and sorting the strings
+ * gives the order of the list. Positions are self-contained, so removed elements leave no tombstones.
  *
- * The order is that of Fugue (Weidner and Kleppmann, _The art of the Fugue: minimizing interleaving
- * in collaborative text editing_, 2023): a tree in which an element inserted after another is its
- * right child, and an element inserted before the next one is that one's left child. So concurrent
- * runs at one position do not interleave, forwards or backwards.
+ * As in Fugue (Weidner and Kleppmann, _The art of the Fugue: minimizing interleaving in collaborative text editing_,
+ * 2023), the elements form a tree, in which each has a sublist on its left and one on its right. A position is the path
+ * from the top-level list to an element. Each of these lists consists of _branches_:
  *
- * The string is the path from the root. Each step of the path has a _branch_, an offset on it, and
- * a side:
+ * - A branch belongs to the actor that started it. Only that actor extends it, at either end. So an actor's run of
+ *   insertions stays together, whatever others insert concurrently.
+ * - Branches are sorted by an integer, their _rank_. To insert beyond another actor's branch, an actor starts its own
+ *   with the next rank. So there is always room at both ends of a list, and only an insertion between two elements
+ *   may have to go down into a sublist.
  *
- * - A branch belongs to one actor, which created it with one dot. The actor extends it after its
- *   last offset and before its first one, so a run of insertions is one branch and its strings stay
- *   short.
- * - The side is the direction in which the path continues: left of the element at that offset, at
- *   the element itself (the end), or right of it.
- *
- * Positions are self-contained: deleted elements leave no tombstones.
+ * A new position depends only on its neighbours and on the dot of its insertion. A replica therefore makes the same
+ * positions whether or not it has been reloaded.
  */
 
-import { invariant } from "@quorate/kernel";
+import { type Dot } from "@quorate/clocks";
 
+/** Where a path continues after a step: in the element's left sublist, nowhere, or in its right sublist. */
 const LEFT = "0";
 const HERE = "1";
 const RIGHT = "2";
 
+/** One step of a path. Its fields are written, and therefore sorted, in this order. */
 interface Step {
-  readonly branch: string;
+  readonly rank: number;
+  /** The actor that owns the branch, with colons escaped. */
+  readonly owner: string;
+  /** The counter of the dot with which the owner started the branch. */
+  readonly start: number;
+  /**
+   * The element's place on the branch: how far the owner's counter had advanced since `start`, negated for an insertion
+   * at the front. Counters only grow, so a new offset lies beyond all earlier ones, also those of removed elements.
+   */
   readonly offset: number;
   readonly side: string;
 }
 
 /**
- * The lowest and highest offset in use on a branch, which is a run of list positions created by one actor. Only that
- * actor stores this.
- */
-export interface Extent {
-  low: number;
-  high: number;
-}
-
-/** Returns a unique branch name, made from a dot: the actor's name with separators escaped, and the counter. */
-export function branchOf(actor: string, counter: number): string {
-  const name = actor.replaceAll(/[%:]/g, (special) => (special === "%" ? "%p" : "%c"));
-  return `${name}.${offsetText(counter)}`;
-}
-
-/**
- * Creates a position between two neighbours.
+ * Creates a position between two neighbours. It is at most one step longer than the path to where they part.
  *
  * @param left - The position before, `undefined` at the start.
  * @param right - The position after, `undefined` at the end.
- * @param own - The extents of this actor's branches. The one used is updated.
- * @param fresh - Returns the name of a new branch, if one is needed.
+ * @param dot - The dot of the insertion or move. It makes the position unique, so it must not be used for another one.
  */
-export function between(
-  left: string | undefined,
-  right: string | undefined,
-  own: Map<string, Extent>,
-  fresh: () => string,
-): string {
-  const extended = extendRight(left, right, own) ?? extendLeft(left, right, own);
-  if (extended !== undefined) return extended;
-  const branch = fresh();
-  own.set(branch, { low: 0, high: 0 });
-  const start = step(branch, 0, HERE);
-  const before = right !== undefined && (left === undefined || isBelow(right, left, RIGHT));
-  const above = before ? right.slice(0, -1) + LEFT : left === undefined ? "" : left.slice(0, -1) + RIGHT;
-  invariant(above.length + start.length <= MAX_POSITION, "a position is at most as long as others accept");
-  return above + start;
-}
-
-/** Whether the position `text` lies in the subtree on the given side of the position `above`. */
-function isBelow(text: string, above: string, side: string): boolean {
-  return text.startsWith(above.slice(0, -1) + side);
-}
-
-/**
- * Tries to create the new position by extending a branch, which is a run of positions that this actor has created. That
- * keeps the string short. Of this actor's branches on the path to `left`, it takes the deepest one whose next position
- * would still come before `right`.
- */
-function extendRight(
-  left: string | undefined,
-  right: string | undefined,
-  own: Map<string, Extent>,
-): string | undefined {
-  if (left === undefined) return undefined;
-  const steps = parse(left);
-  for (let depth = steps.length - 1; depth >= 0; depth--) {
-    const { branch, offset, side } = steps[depth]!;
-    const extent = own.get(branch);
-    if (extent === undefined || extent.high !== offset || side === LEFT) continue;
-    const text = join(steps.slice(0, depth)) + step(branch, offset + 1, HERE);
-    if (right !== undefined && text >= right) continue;
-    extent.high = offset + 1;
-    return text;
+export function between(left: string | undefined, right: string | undefined, dot: Dot): string {
+  const [lefts, rights] = [parse(left ?? "")!, parse(right ?? "")!];
+  let depth = 0;
+  while (continueTogether(lefts[depth], rights[depth])) depth++;
+  const shared = lefts.slice(0, depth);
+  const [before, after] = [lefts[depth], rights[depth]];
+  if (before === undefined || after === undefined || hasRoom(before, after, dot)) {
+    return format([...shared, stepBetween(before, after, dot)]);
   }
-  return undefined;
+  // Go one level down along one neighbour's path. The new element is at an end of that sublist, where there is room.
+  if (followsRight(before, after)) {
+    const side = after.side === HERE ? LEFT : after.side;
+    return format([...shared, { ...after, side }, stepBetween(undefined, rights[depth + 1], dot)]);
+  }
+  const side = before.side === HERE ? RIGHT : before.side;
+  return format([...shared, { ...before, side }, stepBetween(lefts[depth + 1], undefined, dot)]);
 }
 
-/**
- * Tries to create the new position at the start of one of this actor's own runs of positions (branches). This works if
- * `right` is the first position of such a branch.
- */
-function extendLeft(left: string | undefined, right: string | undefined, own: Map<string, Extent>): string | undefined {
-  if (right === undefined) return undefined;
-  const steps = parse(right);
-  const { branch, offset } = steps.at(-1)!;
-  const extent = own.get(branch);
-  if (extent === undefined || extent.low !== offset) return undefined;
-  const text = join(steps.slice(0, -1)) + step(branch, offset - 1, HERE);
-  if (left !== undefined && text <= left) return undefined;
-  extent.low = offset - 1;
-  return text;
+/** Whether a received string is a valid position. */
+export function isPosition(text: string): boolean {
+  return text !== "" && parse(text) !== undefined;
 }
 
-function step(branch: string, offset: number, side: string): string {
-  return `${branch}:${offsetText(offset)}${side}`;
+/** Whether two steps in one list lead into the same sublist. */
+function continueTogether(a: Step | undefined, b: Step | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return isSameBranch(a, b) && a.offset === b.offset && a.side === b.side && a.side !== HERE;
 }
 
-function join(steps: readonly Step[]): string {
-  return steps.map(({ branch, offset, side }) => step(branch, offset, side)).join("");
+function isSameBranch(a: Step, b: Step): boolean {
+  return a.rank === b.rank && a.owner === b.owner && a.start === b.start;
 }
 
-/**
- * An offset starts with a letter that tells its number of digits. For offsets from 0 up, `n`, `o`, … mean 1, 2, …
- * digits. For negative offsets, `m`, `l`, … do.
- */
-const ONE_DIGIT = "n".charCodeAt(0);
-
-/**
- * Formats an offset as a string that sorts like the number: a letter for the number of digits, then the digits in base
- * 36. A negative number's digits are complemented.
- */
-function offsetText(offset: number): string {
-  const digits = Math.abs(offset).toString(36);
-  if (offset >= 0) return String.fromCharCode(ONE_DIGIT + digits.length - 1) + digits;
-  return String.fromCharCode(ONE_DIGIT - digits.length) + complement(digits);
+/** Whether the dot's actor can put an element between two others of one list, without going into a sublist. */
+function hasRoom(before: Step, after: Step, dot: Dot): boolean {
+  if (isSameBranch(before, after)) return false;
+  return isOwn(before, dot) || isOwn(after, dot) || before.rank + 1 < after.rank;
 }
 
-function complement(digits: string): string {
-  return digits.replaceAll(/./g, (digit) => (35 - parseInt(digit, 36)).toString(36));
+/** Extends a neighbour's branch if the dot's actor owns it, and otherwise starts a new branch. */
+function stepBetween(before: Step | undefined, after: Step | undefined, dot: Dot): Step {
+  if (before !== undefined && isOwn(before, dot)) return { ...before, offset: dot.counter - before.start, side: HERE };
+  if (after !== undefined && isOwn(after, dot)) return { ...after, offset: after.start - dot.counter, side: HERE };
+  const rank = before !== undefined ? before.rank + 1 : after !== undefined ? after.rank - 1 : 0;
+  return { rank, owner: ownerOf(dot), start: dot.counter, offset: 0, side: HERE };
 }
 
-/** The number of digits that a letter encodes, for either sign. */
-function digitsAfter(letter: number): number {
-  return letter >= ONE_DIGIT ? letter - ONE_DIGIT + 1 : ONE_DIGIT - letter;
+/** Whether a new element that has no room between two steps goes below the right one, and not below the left one. */
+function followsRight(before: Step, after: Step): boolean {
+  if (!isSameBranch(before, after)) return false;
+  // Both paths pass the same element. If the left one ends there, the right one leads into its right sublist.
+  if (before.offset === after.offset) return before.side === HERE;
+  // Choose the newer element. It may be part of the current run, while others may be inserting below the older one.
+  return Math.abs(after.offset) > Math.abs(before.offset);
 }
 
-/** Splits a position into its steps. The position must be valid according to {@link isPosition}. */
-function parse(text: string): readonly Step[] {
+function isOwn(step: Step, dot: Dot): boolean {
+  return step.owner === ownerOf(dot);
+}
+
+function ownerOf({ actor }: Dot): string {
+  return actor.replaceAll(/[%:]/g, (special) => (special === "%" ? "%p" : "%c"));
+}
+
+/** Writes a path. To keep it short, a step leaves out its owner if the previous step has the same one. */
+function format(steps: readonly Step[]): string {
+  const texts = steps.map(({ rank, owner, start, offset, side }, depth) => {
+    const name = owner === steps[depth - 1]?.owner ? "" : owner;
+    return `${integerText(rank)}${name}:${integerText(start)}${integerText(offset)}${side}`;
+  });
+  return texts.join("");
+}
+
+/** Splits a position into its steps. It returns `undefined` for a text that {@link format} cannot have written. */
+function parse(text: string): readonly Step[] | undefined {
   const steps: Step[] = [];
   let at = 0;
+  const readInteger = (): number => {
+    const from = at;
+    at += 1 + Math.abs(text.charCodeAt(at) - ZERO);
+    return integerOf(text.slice(from, at));
+  };
   while (at < text.length) {
+    const rank = readInteger();
     const colon = text.indexOf(":", at);
-    const letter = text.charCodeAt(colon + 1);
-    const end = colon + 2 + digitsAfter(letter);
-    const digits = text.slice(colon + 2, end);
-    const offset = letter >= ONE_DIGIT ? parseInt(digits, 36) : -parseInt(complement(digits), 36);
-    steps.push({ branch: text.slice(at, colon), offset, side: text.charAt(end) });
-    at = end + 1;
+    const [name, previous] = [text.slice(at, colon), steps.at(-1)?.owner ?? ""];
+    if (colon < 0 || name === previous) return undefined;
+    at = colon + 1;
+    const [start, offset, side] = [readInteger(), readInteger(), text.charAt(at++)];
+    if (Number.isNaN(rank + start + offset)) return undefined;
+    if (at === text.length ? side !== HERE : side !== LEFT && side !== RIGHT) return undefined;
+    steps.push({ rank, owner: name || previous, start, offset, side });
   }
   return steps;
 }
 
 /**
- * Maximum length of a position in characters. Each step of its path takes about ten characters plus the actor's name.
+ * An integer starts with a letter that tells its sign and its number of digits. `n` is zero, which has no digits. `o`,
+ * `p`, … mean a positive integer of 1, 2, … digits, and `m`, `l`, … a negative one.
  */
-export const MAX_POSITION = 65_536;
+const ZERO = "n".charCodeAt(0);
 
-/** Offsets with more digits are rejected, so they stay below 2^53. */
+/** Integers with more digits are rejected, so they stay below 2^53. */
 const MAX_DIGITS = 10;
 
-/** Whether a received string is a valid position. */
-export function isPosition(text: string): boolean {
-  if (text === "" || text.length > MAX_POSITION) return false;
-  let at = 0;
-  while (at < text.length) {
-    const colon = text.indexOf(":", at);
-    if (colon <= at) return false;
-    const length = digitsAfter(text.charCodeAt(colon + 1));
-    const end = colon + 2 + length;
-    if (!(length >= 1 && length <= MAX_DIGITS && end < text.length)) return false;
-    if (!/^[0-9a-z]+$/.test(text.slice(colon + 2, end))) return false;
-    const side = text.charAt(end);
-    const last = end + 1 === text.length;
-    if (last ? side !== HERE : side !== LEFT && side !== RIGHT) return false;
-    at = end + 1;
-  }
-  return true;
+/** Formats an integer as a string that sorts like the number. Its digits are in base 36, and complemented if it is negative. */
+function integerText(value: number): string {
+  const digits = value === 0 ? "" : Math.abs(value).toString(36);
+  if (value >= 0) return String.fromCharCode(ZERO + digits.length) + digits;
+  return String.fromCharCode(ZERO - digits.length) + complement(digits);
+}
+
+/** The inverse of {@link integerText}. It returns NaN for any other text. */
+function integerOf(text: string): number {
+  const digits = text.slice(1);
+  if (digits.length > MAX_DIGITS) return NaN;
+  const value = text.charCodeAt(0) < ZERO ? -parseInt(complement(digits), 36) : parseInt(digits || "0", 36);
+  return integerText(value) === text ? value : NaN;
+}
+
+function complement(digits: string): string {
+  return digits.replaceAll(/./g, (digit) => (35 - parseInt(digit, 36)).toString(36));
 }

@@ -23,15 +23,15 @@ import { changesSince, recordRemovals } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
-import { Audience, type ChangeListener, type Connection } from "./observe/audience.ts";
-import { wellFormed } from "./values.ts";
+import { Audience, type ChangeListener, type Connection, type UpdateListener } from "./observe/audience.ts";
+import { checkActor } from "./values.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
 /** Limits for received changes. */
 export interface Limits {
   /**
-   * Maximum number of actors, including past ones, each of which has an entry in every full state. It can be at most
-   * 65,536.
+   * Maximum number of actors that have ever edited, each of which has an entry in every full state. It includes this
+   * replica's own actor from its first edit on. The default, 65,535, is also the highest value.
    */
   readonly actors: number;
   /** Maximum number of gaps. A gap arises when an actor's dots are merged before earlier ones. */
@@ -44,7 +44,15 @@ export interface Limits {
   readonly aheadMs: number;
 }
 
-export const LIMITS: Limits = Object.freeze({ actors: 16_384, gaps: 4_096, aheadCounters: 2 ** 32, aheadMs: 60_000 });
+/** One index stays free, so that a new actor can load a state that has reached this limit. */
+const MAX_ACTORS = INDEXES - 1;
+
+export const LIMITS: Limits = Object.freeze({
+  actors: MAX_ACTORS,
+  gaps: 4_096,
+  aheadCounters: 2 ** 32,
+  aheadMs: 60_000,
+});
 
 /**
  * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
@@ -71,14 +79,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    if (typeof actor !== "string" || actor === "" || wellFormed(actor) !== actor) {
-      throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
-    }
+    checkActor(actor);
     if (typeof (type as Partial<AnyType> | undefined)?.read !== "function") {
       throw new TypeError(`the type is ${shownValue(type)}, but must be a schema, such as counter or map({ … })`);
     }
     this.limits = withDefaults(LIMITS, limits, {}, "limits");
-    checkWholeNumber("limits.actors", limits.actors, 1, INDEXES);
+    checkWholeNumber("limits.actors", limits.actors, 1, MAX_ACTORS);
     for (const [name, limit] of Object.entries(limits)) {
       if (limit < 0) throw new RangeError(`limits.${name} is ${limit}, but must not be negative`);
     }
@@ -92,19 +98,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    *
    * @param actor - Normally a new one. The original actor is safe only if the bytes hold every edit that it has ever
    *   sent. Otherwise new edits get the numbers of the lost ones, and replicas can differ for good without an error.
+   * @param saved - The result of `encode`, or an array of that and the later updates from `onUpdate`, in their order.
+   * @param limits - The limits for later changes. They do not apply to `saved`, so whatever was saved can be loaded.
    * @throws CrdtError `wrongType` if a field has another type in the bytes, `malformed` if they are damaged, and `gap`
    *   if they hold only the changes since some version.
    */
   static decode<Value, Handle>(
     type: Type<Value, Handle>,
     actor: Actor,
-    bytes: Uint8Array,
+    saved: Uint8Array | readonly Uint8Array[],
     limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    const incoming = replica.read(bytes);
-    replica.checkReached(incoming.after);
-    replica.take(incoming);
+    for (const bytes of [saved].flat()) {
+      const incoming = replica.read(bytes);
+      replica.checkReached(incoming.after);
+      replica.take(incoming);
+    }
     replica.state.markPublished();
     return replica;
   }
@@ -138,7 +148,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   mutate(edit: (handle: Handle) => void, wallMs: number = 0): void {
-    this.state.begin(wallMs);
+    this.begin(wallMs);
     try {
       edit(this.root);
     } finally {
@@ -212,6 +222,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   /**
+   * Calls `listener` with the bytes of each edit, and of each merge that brings something new. Append them to your
+   * storage instead of saving the whole state each time, and pass them all to `Replica.decode` to load the replica.
+   *
+   * It works beside `sync`. Like `sync`, it calls `delta` itself, so do not call that too.
+   *
+   * @returns a function that removes the listener.
+   * @example
+   * const saved = [replica.encode()];
+   * replica.onUpdate((update) => saved.push(update));
+   */
+  onUpdate(listener: UpdateListener, ...more: never[]): () => void {
+    refuseOptions(more, "to remove the listener, call the function that this call returns");
+    checkFunction("listener", listener);
+    return this.openAudience().onUpdate(listener);
+  }
+
+  /**
    * Keeps this replica in step with another one over a channel that delivers messages in order, such as a WebSocket.
    * Both sides call `sync`. They first exchange what the other lacks, and then every change as it happens. Changes from
    * one connection are forwarded to the others, so a server needs one replica and one connection for each client.
@@ -243,7 +270,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       quiet: frontier.includes(state.version) && this.gaps === 0,
     };
     const { version } = state;
-    state.begin(0);
+    this.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     const edited = state.end();
     // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
@@ -256,6 +283,17 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   private get cursor(): Cursor {
     return new Cursor(this.state, this.type);
+  }
+
+  /** Begins a change, unless it would add this replica's actor to a state that has no room for another. */
+  private begin(wallMs: number): void {
+    const { state, limits } = this;
+    if (!this.hasEdited && state.actors.length > limits.actors) throw tooManyActors(limits.actors);
+    state.begin(wallMs);
+  }
+
+  private get hasEdited(): boolean {
+    return this.state.context.highest(0) > 0;
   }
 
   private openAudience(): Audience {
@@ -276,6 +314,9 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
         this.state.uninternAfter(before);
         return false;
       }
+      const { length } = this.state.actors;
+      const editors = this.hasEdited ? length : length - 1;
+      if (length > before && editors > this.limits.actors) throw tooManyActors(this.limits.actors);
       this.check(incoming, wallMs);
       this.take(incoming);
       return true;
@@ -287,10 +328,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   private read(bytes: Uint8Array): Incoming {
     return read(bytes, this.stored, (actor) => {
-      const full = this.state.actors.length >= this.limits.actors;
-      if (full && !this.state.indexes.has(actor)) {
-        throw new CrdtError("tooManyActors", `more than ${this.limits.actors} actors`);
-      }
+      if (this.state.actors.length === INDEXES && !this.state.indexes.has(actor)) throw tooManyActors(MAX_ACTORS);
       return this.state.intern(actor);
     });
   }
@@ -338,6 +376,13 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       "these bytes build on changes that this replica lacks; merge the sender's encode(version) for this replica's version instead",
     );
   }
+}
+
+function tooManyActors(limit: number): CrdtError {
+  return new CrdtError(
+    "tooManyActors",
+    `at most ${limit} actors can edit one value; continue with an earlier actor, or copy the value into a new replica`,
+  );
 }
 
 /** Whether the union of two contexts has more gaps than the limit. */

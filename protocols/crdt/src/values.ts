@@ -1,6 +1,6 @@
 /** Plain values in registers and sets: their encodings and keys. */
 
-import { bool, type Codec, int, MalformedInput, text, uint, type Json } from "@quorate/kernel";
+import { bool, type Codec, int, MalformedInput, shownValue, text, uint, type Json } from "@quorate/kernel";
 
 export type { Json } from "@quorate/kernel";
 
@@ -9,7 +9,10 @@ export interface Scalar<T> {
   /** Part of the schema's name. */
   readonly name: string;
   readonly codec: Codec<T>;
-  /** Returns the value in the form in which other replicas will decode it, and frozen. */
+  /**
+   * Returns the value in the form in which other replicas will decode it, and frozen.
+   * @throws TypeError or RangeError for a value that could not be saved and loaded again.
+   */
   normal(value: T): T;
 }
 
@@ -130,16 +133,26 @@ export function wellFormed(value: string): string {
   return value.replaceAll(LONE_SURROGATE, "\ufffd");
 }
 
-function normalJson(value: Json): Json {
+/** @throws TypeError unless an actor's name can be saved and loaded again. */
+export function checkActor(actor: string): void {
+  if (typeof actor === "string" && actor !== "" && wellFormed(actor) === actor) return;
+  throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
+}
+
+function normalJson(value: Json, depth: number = MAX_NESTING): Json {
+  if (depth === 0) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
   if (typeof value === "string") return wellFormed(value);
-  if (value === null || typeof value !== "object") return value;
-  if (isArray(value)) return Object.freeze(value.map(normalJson));
-  const entries = Object.entries(value).map(([key, entry]) => [wellFormed(key), normalJson(entry)]);
+  if (value === null || typeof value === "number" || typeof value === "boolean") return value;
+  if (typeof value !== "object") throw new TypeError(`${shownValue(value)} is not a JSON value`);
+  // Unlike `map`, `Array.from` also visits the holes of an array.
+  if (isArray(value)) return Object.freeze(Array.from(value, (element) => normalJson(element, depth - 1)));
+  const entries = Object.entries(value).map(([key, entry]) => [wellFormed(key), normalJson(entry, depth - 1)]);
   return Object.freeze(Object.fromEntries(entries) as { readonly [key: string]: Json });
 }
 
-/** The identity function, for numbers and booleans, which need no normalizing. */
-function itself<T>(value: T): T {
+/** Returns a value after checking its type, because a caller without types may pass anything. */
+function checked<T>(type: "number" | "boolean", value: T): T {
+  if (typeof value !== type) throw new TypeError(`the value is ${shownValue(value)}, but must be a ${type}`);
   return value;
 }
 
@@ -154,14 +167,18 @@ export const string: Keyed<string> = Object.freeze({
 export const number: Keyed<number> = Object.freeze({
   name: "number",
   codec: numberCodec,
-  normal: itself<number>,
-  toKey: (value: number) => String(value === 0 ? 0 : value),
+  normal: (value: number) => checked("number", value),
+  toKey: (value: number) => String(checked("number", value)),
   fromKey(key: string) {
     const value = Number(key);
     return String(value) === key ? value : undefined;
   },
 });
 
-export const boolean: Scalar<boolean> = Object.freeze({ name: "boolean", codec: bool, normal: itself<boolean> });
+export const boolean: Scalar<boolean> = Object.freeze({
+  name: "boolean",
+  codec: bool,
+  normal: (value: boolean) => checked("boolean", value),
+});
 
 export const json: Scalar<Json> = Object.freeze({ name: "json", codec: jsonCodec, normal: normalJson });

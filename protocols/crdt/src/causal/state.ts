@@ -8,7 +8,7 @@
  * serves as the version: two replicas with equal `taken` have the same state.
  */
 
-import { type Actor, compareActors, COUNTS, VersionVector } from "@quorate/clocks";
+import { type Actor, compareActors, COUNTS, type Dot, VersionVector } from "@quorate/clocks";
 import { invariant } from "@quorate/kernel";
 
 import { CausalContext } from "./context.ts";
@@ -16,7 +16,7 @@ import { indexOf, INDEXES, MAX_COUNTER, pack, type PackedDot } from "./dots.ts";
 import { Removals } from "./removals.ts";
 import { type Key, type Store } from "./stores.ts";
 
-/** Time of a write: a hybrid logical clock. Ties are broken by the greater actor. */
+/** Time of a write: milliseconds, and the count of a hybrid logical clock. Ties are broken by the greater actor. */
 export interface Written {
   readonly ms: number;
   readonly count: number;
@@ -71,9 +71,7 @@ export class State {
   /** What recent changes have removed, for replicas that catch up by version. */
   readonly removals: Removals = new Removals();
 
-  /**
-   * The hybrid logical clock: the latest time that the replica has written or merged. The next write gets a later time.
-   */
+  /** The hybrid logical clock: the latest time that the replica has written or merged. */
   ms = 0;
   count = 0;
 
@@ -130,6 +128,11 @@ export class State {
     return this.actors[indexOf(dot)]!;
   }
 
+  /** The dot that {@link mint} will create next. */
+  get nextDot(): Dot {
+    return { actor: this.actors[0]!, counter: this.context.upTo(0) + 1 };
+  }
+
   /** Begins a change. */
   begin(wallMs: number): void {
     if (this.wallMs !== undefined) throw new TypeError("mutate cannot be called within mutate");
@@ -174,8 +177,22 @@ export class State {
     if (!this.isUnsent(dot)) this.covered.push(dot);
   }
 
-  /** Returns the time of a write: later than all observed times. */
-  write(): Written {
+  /**
+   * Returns the time of a write to a register: the caller's wall clock, if it has passed one. Such a write removes the
+   * values that it has seen, so its time only has to order it among concurrent writes. The hybrid logical clock would
+   * do that badly, because one device whose clock is a year ahead stops it on all replicas for that year.
+   */
+  wallTime(): Written {
+    this.mustChange();
+    if (this.wallMs === 0) return this.causalTime();
+    const time = { ms: this.wallMs!, count: 0 };
+    this.witness(time);
+    if (time.ms > this.pendingWritten.ms) this.pendingWritten = time;
+    return time;
+  }
+
+  /** Returns a time that is later than all observed times. A tree needs that, because it replays its moves by time. */
+  causalTime(): Written {
     this.mustChange();
     if (this.wallMs! > this.ms) {
       this.ms = this.wallMs!;
@@ -188,7 +205,7 @@ export class State {
     return this.pendingWritten;
   }
 
-  /** Advances the hybrid logical clock to a timestamp received from another replica. */
+  /** Advances the hybrid logical clock to a timestamp, unless it is already later. */
   witness({ ms, count }: Written): void {
     if (ms < this.ms || (ms === this.ms && count <= this.count)) return;
     this.ms = ms;

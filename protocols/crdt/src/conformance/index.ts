@@ -1,2 +1,2 @@
 export { type Case, ConformanceViolation, type Model, type Subject } from "./subject.ts";
-export { conformance } from "./suite.ts";
+export { conformance, reloading } from "./suite.ts";

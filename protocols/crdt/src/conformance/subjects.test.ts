@@ -263,6 +263,15 @@ examineType("list", list(lww.string), {
     }),
 });
 
+examineType("list that keeps its last three elements", list(lww.string), {
+  draw: letter,
+  apply(handle, text) {
+    handle.push().set(text);
+    if (handle.length > 3) handle.remove(0);
+  },
+  model: () => modelOf([] as string[], (held, text: string) => [...held, text].slice(-3)),
+});
+
 interface TreeEdit {
   readonly type: "create" | "move" | "remove" | "set";
   readonly at: number;

@@ -1,6 +1,7 @@
 /** The guarantees of PROTOCOL.md that all types share, tested on random histories. */
 
 import { VersionVector } from "@quorate/clocks";
+import { Random } from "@quorate/kernel";
 
 import { type Crdt } from "../crdt.ts";
 import { CrdtError } from "../errors.ts";
@@ -247,6 +248,36 @@ const identity: readonly Case[] = [
     },
   },
 ];
+
+/**
+ * Returns the case that saves and loads a replica before each of its edits, as a web page does at each visit. Every
+ * tenth visit has a new actor. The case is not part of {@link conformance}, because one long run finds more than many seeds.
+ */
+export function reloading(visits: number): Case {
+  return {
+    promise: "crdt-P13",
+    title: `after ${visits} reloads, edits are about as small as those of a replica that stayed open`,
+    run(subject, seed) {
+      const random = new Random(seed);
+      const open = subject.open("a");
+      let reloaded = subject.open("a");
+      let [openBytes, reloadedBytes] = [0, 0];
+      for (let visit = 0; visit < visits; visit++) {
+        reloaded = subject.decode(reloaded.encode(), String(100 + Math.floor(visit / 10)));
+        const edit = subject.draw(random);
+        for (const replica of [open, reloaded]) {
+          replica.mutate((handle) => subject.apply(handle, edit, replica.actor), visit);
+        }
+        openBytes += open.delta()?.length ?? 0;
+        reloadedBytes += reloaded.delta()?.length ?? 0;
+      }
+      same(look(subject, reloaded), look(subject, open), "after the last visit");
+      // Some difference is expected, because an edit names the actors whose data it replaces.
+      if (reloadedBytes <= 2 * openBytes) return;
+      throw new ConformanceViolation(`the edits took ${reloadedBytes} bytes with reloads, and ${openBytes} without`);
+    },
+  };
+}
 
 /** All cases of the conformance suite. Run each one with many seeds. */
 export const conformance: readonly Case[] = [

@@ -19,6 +19,9 @@ import { stopRecording, viewOf } from "./views.ts";
 /** Receives the changes of a replica's value. `local` is true for the replica's own edits, and false for merges. */
 export type ChangeListener = (changes: readonly ValueChange[], origin: { readonly local: boolean }) => void;
 
+/** Receives the bytes of a change. After a merge, they are the merged bytes themselves, and not a copy. */
+export type UpdateListener = (update: Uint8Array) => void;
+
 /** One side of a connection between two replicas, as returned by `Replica.sync`. */
 export interface Connection {
   /**
@@ -57,6 +60,7 @@ export class Audience {
   private readonly state: State;
   private readonly source: Source;
   private readonly listeners = new Set<{ readonly listener: ChangeListener }>();
+  private readonly updateListeners = new Set<{ readonly listener: UpdateListener }>();
   /**
    * Remembers the value as the listeners last saw it, to work out what has changed. It exists only while there are
    * listeners.
@@ -88,6 +92,12 @@ export class Audience {
     };
   }
 
+  onUpdate(listener: UpdateListener): () => void {
+    const entry = { listener };
+    this.updateListeners.add(entry);
+    return () => void this.updateListeners.delete(entry);
+  }
+
   connect(send: Peer["send"]): Connection {
     const peer: Peer = { send, isClosed: false, version: VersionVector.empty, hasMissed: false };
     const writer = new Writer();
@@ -104,7 +114,8 @@ export class Audience {
   }
 
   edited(): void {
-    this.announce(true, this.peers.size > 0 ? this.source.delta() : undefined, undefined);
+    const needsBytes = this.peers.size > 0 || this.updateListeners.size > 0;
+    this.announce(true, needsBytes ? this.source.delta() : undefined, undefined);
   }
 
   merged(bytes: Uint8Array): void {
@@ -151,6 +162,10 @@ export class Audience {
 
   private announce(local: boolean, bytes: Uint8Array | undefined, sender: Peer | undefined): void {
     if (bytes !== undefined) {
+      // These listeners come first, so that one which saves synchronously has done so before the change is sent.
+      for (const entry of this.updateListeners) {
+        this.calls.push(() => this.updateListeners.has(entry) && entry.listener(bytes));
+      }
       for (const peer of this.peers) {
         if (peer === sender) continue;
         // Each peer gets its own copy, which it may transfer to a worker.

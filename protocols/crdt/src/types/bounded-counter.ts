@@ -16,6 +16,7 @@ import { list, struct, uint } from "@quorate/kernel";
 import { indexOf } from "../causal/dots.ts";
 import { type State } from "../causal/state.ts";
 import { type Leaf, type Store } from "../causal/stores.ts";
+import { checkActor } from "../values.ts";
 import { Handle, leafType, type Type } from "./type.ts";
 
 interface Gift {
@@ -80,6 +81,7 @@ class BoundedCounterHandle extends Handle<number> {
 
   /** Transfers rights to another actor. Returns false if there are not enough. */
   transfer(to: Actor, amount: number): boolean {
+    checkActor(to);
     checkAmount(amount);
     if (amount > this.rights()) return false;
     const row = this.own();

@@ -12,7 +12,7 @@ import { type Codec, MalformedInput, text } from "@quorate/kernel";
 import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between, branchOf, type Extent, isPosition } from "../position.ts";
+import { between, isPosition } from "../position.ts";
 import { datedCodec, lastOf } from "./register.ts";
 import { Sequence } from "./sequence.ts";
 import {
@@ -99,21 +99,11 @@ class ElementType extends Type<undefined, undefined> {
   }
 }
 
-/**
- * The cached order of a list's elements. `own` has the runs of positions that this actor has created, and can extend to
- * keep new positions short (see `position.ts`).
- */
+/** The cached order of a list's elements. */
 interface Order extends Derived {
   readonly elements: Sequence;
   readonly changed: Set<Key>;
-  readonly own: Map<string, Extent>;
 }
-
-/**
- * An actor remembers this many of the runs of list positions (branches) that it has created. Forgetting a run is
- * harmless, and only makes later position strings longer.
- */
-const BRANCHES = 256;
 
 export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]> {
   private readonly list: ListType<T>;
@@ -135,10 +125,8 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   /** Inserts a new element without content before the one at `index`, or at the end. */
   insert(index: number): HandleOf<T> {
     if (!(index >= 0 && index <= this.length)) throw new RangeError("the index of an insertion is out of range");
-    const own = this.order()?.own ?? new Map<string, Extent>();
-    const place = this.placeFor(index, own);
+    const place = this.placeFor(index);
     this.cursor.child(place).child(PRESENCE).add();
-    this.cursor.peekNode()!.derived ??= emptyOrder(own);
     return this.elementHandle(place);
   }
 
@@ -155,9 +143,8 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
     const key = this.keyAt(from);
     if (!(to >= 0 && to < this.length)) throw new RangeError("the index of a move is out of range");
     if (from === to) return;
-    const order = this.order()!;
-    const place = this.placeFor(to > from ? to + 1 : to, order.own);
-    const written = this.cursor.state.write();
+    const place = this.placeFor(to > from ? to + 1 : to);
+    const written = this.cursor.state.wallTime();
     this.cursor
       .child(key)
       .child(MOVED)
@@ -175,13 +162,9 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   }
 
   /** Creates a position between the elements at `index - 1` and `index`. */
-  private placeFor(index: number, own: Map<string, Extent>): string {
+  private placeFor(index: number): string {
     const elements = this.order()?.elements;
-    const { state } = this.cursor;
-    return between(elements?.at(index - 1)?.place, elements?.at(index)?.place, own, () => {
-      if (own.size >= BRANCHES) own.delete(own.keys().next().value!);
-      return branchOf(state.actors[0]!, state.context.upTo(0) + 1);
-    });
+    return between(elements?.at(index - 1)?.place, elements?.at(index)?.place, this.cursor.state.nextDot);
   }
 
   private order(): Order | undefined {
@@ -239,8 +222,7 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
     let order = node.derived as Order | undefined;
     const placeOf = (key: Key): string | undefined => this.placeOf(node, key, state);
     if (order === undefined || order.outdated) {
-      order = emptyOrder(order?.own ?? new Map<string, Extent>());
-      order.outdated = false;
+      order = { outdated: false, elements: new Sequence(), changed: new Set() };
       order.elements.update(node.children.keys(), placeOf);
       node.derived = order;
     } else if (order.changed.size > 0) {
@@ -249,10 +231,6 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
     }
     return order;
   }
-}
-
-function emptyOrder(own: Map<string, Extent>): Order {
-  return { outdated: true, elements: new Sequence(), changed: new Set(), own };
 }
 
 /**

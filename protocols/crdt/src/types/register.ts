@@ -2,7 +2,7 @@
  * Registers (Shapiro et al. 2011, §3.2). A write replaces the values that its replica had merged. Concurrent writes are
  * all kept until the next write:
  *
- * - `lww` (last writer wins) shows the latest of them by hybrid logical time, and the greater actor wins a tie.
+ * - `lww` (last writer wins) shows the latest of them by their writers' clocks, and the greater actor wins a tie.
  *   Causality comes first, so a skewed clock cannot make a write beat one that was made after seeing it. The losing
  *   values are kept, so that a removal affects only what it has observed.
  * - `mv` (multi-value) shows all of them, latest first.
@@ -58,7 +58,8 @@ export class RegisterHandle<T, Value> extends Handle<Value> {
   }
 
   set(value: T): void {
-    this.cursor.replace({ ...this.cursor.state.write(), value: this.scalar.normal(value) });
+    const normal = this.scalar.normal(value);
+    this.cursor.replace({ ...this.cursor.state.wallTime(), value: normal });
   }
 
   /** Removes the values that this replica has seen. Concurrent writes survive. */

@@ -339,7 +339,7 @@ test("one dot with two items is detected, and the replica is unchanged", () => {
 test("changes beyond the limits for future times are rejected without an effect", () => {
   const source = new Replica(lww.string, "a");
   const deltas = [1, 2, 3, 4, 5, 6].map((n) => edit(source, (r) => r.set(String(n)), 120_000));
-  const limited = new Replica(lww.string, "b", { ...LIMITS, gaps: 1, actors: 2, aheadCounters: 5 });
+  const limited = new Replica(lww.string, "b", { ...LIMITS, gaps: 1, actors: 1, aheadCounters: 5 });
   const before = limited.encode();
   assert.throws(() => limited.merge(deltas[0], 1_000), { code: "ahead" });
   assert.throws(() => limited.merge(deltas[5]), { code: "ahead" });
@@ -354,14 +354,30 @@ test("changes beyond the limits for future times are rejected without an effect"
 
 test("a time above the maximum, or later than the latest time in the header, is malformed", () => {
   const b = new Replica(lww.string, "b");
-  const late = [2, ...Array<number>(7).fill(0xff), 0x01, 0, 0, 0];
+  const late = [3, ...Array<number>(7).fill(0xff), 0x01, 0, 0, 0];
   assert.throws(() => b.merge(Uint8Array.from(late)), CrdtError);
   assert.throws(() => b.mutate((r) => r.set("x"), 2 ** 48), /RangeError: wallMs/);
   const c = new Replica(lww.string, "c");
   edit(c, (r) => r.set("w"), 100);
-  edit(c, (r) => r.set("x"), 100);
+  edit(c, (r) => r.set("x"));
   const bytes = c.encode();
   assert.deepEqual([...bytes.subarray(1, 3)], [100, 1]);
   bytes[2] = 0; // Sets the header's time to before the write's time.
   assert.throws(() => b.merge(bytes), { code: "malformed" });
 });
+
+for (const field of ["title", "note"] as const) {
+  test(`after a clock that is a year ahead has written the ${field}, the later title and the later move still win`, () => {
+    const DAY_MS = 86_400_000;
+    const [friday, monday, ahead] = replicas(map({ title: lww.string, note: lww.string, steps: list(lww.number) }), 3);
+    edit(ahead!, (page) => page[field].set("next year"), 365 * DAY_MS);
+    edit(ahead!, ({ steps }) => [1, 2, 3].forEach((n) => steps.push().set(n)), 365 * DAY_MS);
+    sync(friday!, monday!, ahead!);
+    for (const text of ["Mon", "Monday"]) edit(monday!, ({ title }) => title.set(text), DAY_MS);
+    edit(monday!, ({ steps }) => steps.move(0, 1), DAY_MS);
+    edit(friday!, ({ title }) => title.set("Friday"), 5 * DAY_MS);
+    edit(friday!, ({ steps }) => steps.move(0, 2), 5 * DAY_MS);
+    sync(friday!, monday!, ahead!);
+    assert.deepEqual([ahead!.value.title, ahead!.value.steps], ["Friday", [2, 3, 1]]);
+  });
+}

@@ -16,7 +16,7 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
 import { compareWritten, type State, type Written } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between, branchOf, type Extent } from "../position.ts";
+import { between } from "../position.ts";
 import { placeCodec } from "./list.ts";
 import {
   type AnyType,
@@ -110,7 +110,6 @@ interface Outline extends Derived {
   readonly at: Map<NodeName, Move>;
   /** The ordered children of each node that has any. */
   readonly children: Map<NodeName, NodeName[]>;
-  readonly own: Map<string, Extent>;
 }
 
 export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<ValueOf<T>>[]> {
@@ -149,8 +148,8 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
    * @param index - Its position among the children of `parent`; the last if omitted.
    */
   create(parent: NodeName = ROOT, index?: number): NodeName {
-    const { state } = this.cursor;
-    const node = branchOf(state.actors[0]!, state.context.upTo(0) + 1);
+    const { actor, counter } = this.cursor.state.nextDot;
+    const node = `${actor}.${counter.toString(36)}`;
     this.put(node, parent, index);
     return node;
   }
@@ -182,13 +181,9 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     const place = between(
       outline.at.get(siblings[at - 1] ?? ROOT)?.place,
       outline.at.get(siblings[at] ?? ROOT)?.place,
-      outline.own,
-      () => {
-        if (outline.own.size >= BRANCHES) outline.own.delete(outline.own.keys().next().value!);
-        return branchOf(state.actors[0]!, state.context.upTo(0) + 1);
-      },
+      state.nextDot,
     );
-    const move: Move = { ...state.write(), parent, place };
+    const move: Move = { ...state.causalTime(), parent, place };
     this.cursor.child(node).child(MOVES).add(move);
     // The new move is later than all others, so it can be applied to the cached tree without a replay.
     this.cursor.peekNode()!.derived = outline;
@@ -199,8 +194,6 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     return this.tree.outline(this.cursor.peekNode(), this.cursor.state);
   }
 }
-
-const BRANCHES = 256;
 
 export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<T>>[], TreeHandle<T>> {
   readonly leaf = false;
@@ -255,7 +248,7 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
   outline(node: Node | undefined, state: State): Outline {
     const derived = node?.derived as Outline | undefined;
     if (derived !== undefined && !derived.outdated) return derived;
-    const outline = emptyOutline(derived?.own);
+    const outline = emptyOutline();
     if (node === undefined) return outline;
     for (const { node: name, move } of sequence(node, state)) place(outline, name, move);
     arrange(outline);
@@ -292,8 +285,8 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
   }
 }
 
-function emptyOutline(own: Map<string, Extent> = new Map()): Outline {
-  return { outdated: false, at: new Map(), children: new Map(), own };
+function emptyOutline(): Outline {
+  return { outdated: false, at: new Map(), children: new Map() };
 }
 
 /** All moves in their total order. */
