@@ -62,3 +62,7 @@ export {
   XmlFragment,
   XmlText,
 } from "@quorate/crdt/document";
+export { QuorateError } from "@quorate/calls";
+
+export { openStoredReplica, type StoredReplicaOptions } from "../crdt/open.ts";
+export type { StoredReplica } from "../crdt/stored-replica.ts";

@@ -100,10 +100,10 @@ export function withChecks(code: string): string {
     }`;
 }
 
-/** The blocks of the CRDT guide that need no network. They build on each other. */
+/** The blocks of the CRDT guide that need neither a network nor a browser. They build on each other. */
 function crdtGuide(): string {
   const blocks = codeOf("docs/guides/crdts.md");
-  return blocks.filter((code) => !code.includes("WebSocket")).join("\n");
+  return blocks.filter((code) => !/WebSocket|openStoredReplica/.test(code)).join("\n");
 }
 
 /** Returns the examples of the libraries from the guides, keyed by file names such as `clocks-1.mts`. */

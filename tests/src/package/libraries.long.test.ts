@@ -75,6 +75,8 @@ test("each class and function of the libraries has an @example that runs", async
         // Skip this example, because it listens on a fixed port forever. The WebSocket transport's conformance tests
         // cover the relay instead.
         if (name === "webSocketRelay") return [];
+        // This one needs a browser, where `tabs.clients.test.ts` tests it.
+        if (name === "openStoredReplica") return [];
         return installed.write(`${library}-${name}.mjs`, `${header}{${withChecks(code)}}`);
       });
   });
@@ -166,6 +168,7 @@ test("a bundle for browsers has only what the program uses", async () => {
     ["consensus", "Raft", "Zab", "newLeader"],
     ["crdt", "Replica, counter", "Doc, SharedText", "DocumentError"],
     ["crdt", "Doc, SharedText", "Replica", "duplicateActor"],
+    ["crdt", "Replica, counter", "openStoredReplica", "indexedDB"],
     ["commit", "TwoPhaseCommit", "PaxosCommit", "acceptors"],
     ["lab", "Simulation", "check", "exhaustive"],
   ] as const) {

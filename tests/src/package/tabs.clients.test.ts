@@ -40,7 +40,7 @@ before(async () => {
   for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
   await build({
     absWorkingDir: installed.directory,
-    entryPoints: ["device.ts"],
+    stdin: { contents: `export * from "./store.ts"; export * from "./device.ts";`, resolveDir: installed.directory },
     outfile: "device.js",
     bundle: true,
     format: "esm",
@@ -226,7 +226,7 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   await assert.rejects(page.evaluate("runOnTcp()"), /a browser has neither TCP nor files: pass both/);
 });
 
-/** Opens a tab with the exports of the CRDT guide's module as globals. The tab has no connection yet. */
+/** Opens a tab with the exports of the CRDT guide's modules as globals. The tab has no connection yet. */
 async function openDevice(profile: BrowserContext): Promise<Page> {
   const page = await profile.newPage();
   await page.goto(`http://${host}:8000/package.json`);
@@ -293,14 +293,13 @@ test("the CRDT guide's devices converge through its server, and keep their edits
   await until("the server saves while it runs", () => savedBytes() > atShutdown);
 });
 
-test("the CRDT guide's device takes over another tab's offline edit, and gives up a silent connection", async (t) => {
+test("the CRDT guide's device shows another tab's offline edit, and gives up a silent connection", async (t) => {
   const profile = await newProfile(t);
   await profile.clock.install();
   const staying = await openDevice(profile);
   await (await openDevice(profile)).evaluate(ADD_ITEM);
-  await has(await openDevice(profile), 1);
-  await staying.evaluate(CONNECT_TO_SILENCE);
   await has(staying, 1);
+  await staying.evaluate(CONNECT_TO_SILENCE);
   await profile.clock.runFor(70_000);
   assert.ok(await staying.evaluate("calls.includes('close')"));
   await staying.evaluate("calls.length = 0; lastSocket.onclose({})");
@@ -308,16 +307,93 @@ test("the CRDT guide's device takes over another tab's offline edit, and gives u
   assert.ok(await staying.evaluate("!calls.includes('close')"), "the next connection gets more time");
 });
 
-test("the CRDT guide's device sends nothing while it cannot save, and reloads when its data is cleared", async (t) => {
+test("the CRDT guide's device sends nothing while its quota is used up, and reloads when its data is cleared", async (t) => {
   const profile = await newProfile(t);
+  const origin = `http://${host}:8000`;
+  const session = await profile.newCDPSession(await profile.newPage());
+  await session.send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 100_000 });
   const page = await openDevice(profile);
-  await page.evaluate(
-    `IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; ${CONNECT_TO_SILENCE}`,
-  );
-  assert.equal(await until(() => page.evaluate<string | undefined>("calls[0]")), "close");
-  const session = await profile.newCDPSession(page);
-  const cleared = { origin: `http://${host}:8000`, storageTypes: "indexeddb" };
+  await page.evaluate(`const title = Array.from({ length: 30_000 }, Math.random).join();
+    replica.mutate(({ todos }) => todos.push().title.set(title));
+    ${CONNECT_TO_SILENCE}`);
+  await assert.rejects(page.evaluate("replica.saved()"), /not saved yet.*quota/i);
+  assert.deepEqual(await page.evaluate("calls"), []);
+  await session.send("Storage.overrideQuotaForOrigin", { origin });
+  await until("the device sends", () => page.evaluate<boolean>("calls.includes('send')"));
+  await has(await openDevice(profile), 1);
+
+  const cleared = { origin, storageTypes: "indexeddb" };
   await Promise.all([page.waitForEvent("load"), session.send("Storage.clearDataForOrigin", cleared)]);
+  const fresh = await openDevice(profile);
+  await has(fresh, 0);
+  await Promise.all([fresh.waitForEvent("load"), page.evaluate(`void indexedDB.deleteDatabase("quorate-crdt/todos")`)]);
+});
+
+/** Adds items until `isOver` is set, and passes their titles to `confirmSaved`. The titles are long, to cause compactions. */
+const KEEP_ADDING = `void (window.adding = (async () => {
+  while (!window.isOver) {
+    const titles = [crypto.randomUUID(), crypto.randomUUID()];
+    for (const title of titles) replica.mutate(({ todos }) => todos.push().title.set(title.padEnd(1000)));
+    await replica.saved();
+    void confirmSaved(titles);
+  }
+})())`;
+const TITLES = "replica.saved().then(() => replica.value.todos.map(({ title }) => title.trim()))";
+const COUNT_UPDATES = `new Promise((resolve) => indexedDB.open("quorate-crdt/todos").onsuccess = ({ target }) =>
+  target.result.transaction("updates").objectStore("updates").count().onsuccess = ({ target }) => resolve(target.result))`;
+
+test("a stored replica loses no saved edit while its tabs crash, close and hang, and the browser is killed", async (t) => {
+  const confirmed: string[] = [];
+  const launch = async (): Promise<BrowserContext> => {
+    const options = { executablePath: CHROMIUM, args: ["--no-sandbox"] };
+    const launched = await chromium.launchPersistentContext(path.join(installed.directory, "profile"), options);
+    t.after(() => launched.close());
+    await launched.exposeFunction("confirmSaved", (titles: string[]) => confirmed.push(...titles));
+    return launched;
+  };
+  let profile = await launch();
+  const startTab = async (): Promise<Page> => {
+    const page = await openDevice(profile);
+    await page.evaluate(KEEP_ADDING);
+    return page;
+  };
+  const progress = (goal = confirmed.length + 30) => until("the tabs save", () => confirmed.length >= goal, 60_000);
+  let tabs = await Promise.all(NAMES.map(startTab));
+  for (const fate of ["crash", "close", "crash"]) {
+    await progress();
+    const victim = tabs.shift()!;
+    if (fate === "crash") {
+      const session = await profile.newCDPSession(victim);
+      // A tab that has crashed never answers the command.
+      void session.send("Page.crash").catch(() => {});
+      await victim.waitForEvent("crash");
+    } else await victim.close();
+    await until(() => tabs[0]!.evaluate<boolean>("navigator.locks.query().then(({ held }) => held.length === 2)"));
+    tabs.push(await startTab());
+  }
+  const hanging = await profile.newCDPSession(tabs[0]!);
+  await hanging.send("Debugger.enable");
+  await Promise.all([new Promise((paused) => hanging.once("Debugger.paused", paused)), hanging.send("Debugger.pause")]);
+  await progress();
+
+  const { processInfo } = await (await profile.browser()!.newBrowserCDPSession()).send("SystemInfo.getProcessInfo");
+  // Playwright starts the browser in a process group of its own.
+  process.kill(-processInfo.find(({ type }) => type === "browser")!.id, "SIGKILL");
+  await profile.waitForEvent("close");
+  profile = await launch();
+  tabs = await Promise.all(NAMES.map(startTab));
+  await progress();
+  for (const tab of tabs) await tab.evaluate("window.isOver = true; adding");
+
+  const reader = await openDevice(profile);
+  const titles = await reader.evaluate<string[]>(TITLES);
+  for (const tab of tabs) assert.deepEqual(await tab.evaluate(TITLES), titles);
+  assert.deepEqual(
+    confirmed.filter((title) => !titles.includes(title)),
+    [],
+  );
+  assert.equal(await reader.evaluate("replica.version.size"), 3, "nine tabs have shared three actors");
+  assert.ok((await reader.evaluate<number>(COUNT_UPDATES)) < titles.length, "the log was compacted");
 });
 
 test("the CRDT guide's server sends heartbeats, which keep an idle device connected", async (t) => {
