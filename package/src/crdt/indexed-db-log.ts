@@ -39,15 +39,14 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
       const isWrite = updates.length > 0;
       const range = browser.IDBKeyRange.lowerBound(afterKey, true);
       const transaction = transact(database, UPDATES, isWrite ? "readwrite" : "readonly", (store) => {
-        const unread = store.getAll<Uint8Array>(range);
-        for (const update of updates) store.add(update);
-        return { unread, keys: store.getAllKeys(range) };
+        const [unread, keys] = [store.getAll<Uint8Array>(range), store.getAllKeys(range)];
+        return { unread, keys, added: updates.map((update) => store.add(update)) };
       });
       // Tell the other tabs twice. This tab may be closed before the commit, but the first message may overtake the write.
       if (isWrite) tellTabs();
-      const { unread, keys } = await transaction;
+      const { unread, keys, added } = await transaction;
       if (isWrite) tellTabs();
-      return { updates: unread.result, lastKey: keys.result.at(-1) ?? afterKey };
+      return { updates: unread.result, lastKey: added.at(-1)?.result ?? keys.result.at(-1) ?? afterKey };
     },
     compact: (lastKey, state) =>
       transact(database, UPDATES, "readwrite", (store) => {

@@ -17,7 +17,7 @@ import {
 } from "@quorate/calls";
 import type { VersionVector } from "@quorate/clocks";
 import { type ChangeListener, type Connection, CrdtError, Replica, type Type } from "@quorate/crdt";
-import { checkFunction } from "@quorate/kernel";
+import { asError, checkFunction } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import { type Compaction, LogWriter } from "./log-writer.ts";
@@ -234,7 +234,7 @@ export class StoredReplica<Value, Handle> {
       if (cause instanceof CrdtError) this.fail(`another tab's edit cannot be merged (${cause.message})`);
       throw (
         this.ended ??
-        new QuorateError("storage", `the changes are not saved yet: ${String(cause)}`, "unknown", { cause })
+        new QuorateError("storage", `the changes are not saved yet: ${asError(cause).message}`, "unknown", { cause })
       );
     }
     if (this.ended !== undefined) return;

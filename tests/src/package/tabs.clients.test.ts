@@ -377,8 +377,7 @@ test("a stored replica loses no saved edit while its tabs crash, close and hang,
   await progress();
 
   const { processInfo } = await (await profile.browser()!.newBrowserCDPSession()).send("SystemInfo.getProcessInfo");
-  // Playwright starts the browser in a process group of its own.
-  process.kill(-processInfo.find(({ type }) => type === "browser")!.id, "SIGKILL");
+  process.kill(processInfo.find(({ type }) => type === "browser")!.id, "SIGKILL");
   await profile.waitForEvent("close");
   profile = await launch();
   tabs = await Promise.all(NAMES.map(startTab));

@@ -49,7 +49,7 @@ export function indexedDbStorage(name: string, ...more: never[]): Storage {
       }
     },
     // Unlike `put`, `add` fails if the key exists. That stops a second writer on pages that have no Web Locks.
-    write: (index, block) => transact(database!, STORE, "readwrite", (store) => store.add(block, index)),
+    write: (index, block) => transact(database!, STORE, "readwrite", (store) => void store.add(block, index)),
     deleteBefore: (index) =>
       transact(database!, STORE, "readwrite", (store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
     close() {

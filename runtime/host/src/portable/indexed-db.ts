@@ -39,7 +39,7 @@ interface Transaction {
 }
 
 interface Store {
-  add(value: unknown, key?: number): void;
+  add(value: unknown, key?: number): Request<number>;
   delete(range: object): void;
   getAll<T>(range?: object, count?: number): Request<T[]>;
   getAllKeys(range: object, count?: number): Request<number[]>;
