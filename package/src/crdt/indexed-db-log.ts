@@ -39,6 +39,7 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
       const isWrite = updates.length > 0;
       const range = browser.IDBKeyRange.lowerBound(afterKey, true);
       const transaction = transact(database, UPDATES, isWrite ? "readwrite" : "readonly", (store) => {
+        // Read first. If a read follows a write that exceeds the quota, Chromium reports an error that hides this cause.
         const [unread, keys] = [store.getAll<Uint8Array>(range), store.getAllKeys(range)];
         return { unread, keys, added: updates.map((update) => store.add(update)) };
       });

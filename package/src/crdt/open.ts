@@ -7,7 +7,7 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { openIndexedDbLog } from "./indexed-db-log.ts";
 import type { Compaction } from "./log-writer.ts";
-import { StoredReplica } from "./stored-replica.ts";
+import { type Settings, StoredReplica } from "./stored-replica.ts";
 
 /** The options of `openStoredReplica`. `signal` and `timeoutMs` limit only the opening, which has no timeout by default. */
 export interface StoredReplicaOptions extends CallOptions {
@@ -48,14 +48,29 @@ export async function openStoredReplica<Value, Handle>(
   const { logger = consoleLog, onFatal = (err) => logger.error({ err }, `the replica ${name} has stopped`) } = options;
   checkLogger(logger);
   checkFunction("onFatal", onFatal);
-  const opening = openIndexedDbLog(name);
+  const opening = load(type, name, { logger, onFatal, compaction: COMPACTION, pause });
   try {
-    const loading = opening.then(async (log) => ({ log, loaded: await log.exchange(0, []) }));
-    const { log, loaded } = await waitFor(loading, options, `the replica ${name} was not loaded`);
-    return new StoredReplica(type, log, loaded, { logger, onFatal, compaction: COMPACTION, pause });
+    return await waitFor(opening, options, `the replica ${name} was not loaded`);
   } catch (error) {
-    // After a timeout the log may still open, and must not keep its actor.
-    opening.then((log) => log.close()).catch(() => {});
+    // After a timeout the replica may still open, and must not keep its actor.
+    opening.then((replica) => replica.close()).catch(() => {});
+    throw error;
+  }
+}
+
+async function load<Value, Handle>(
+  type: Type<Value, Handle>,
+  name: string,
+  settings: Settings,
+): Promise<StoredReplica<Value, Handle>> {
+  const log = await openIndexedDbLog(name);
+  try {
+    const replica = new StoredReplica(type, log, await log.exchange(0, []), settings);
+    // Let the replica's first round end, so that the page's first edit is written at once. It reports a failure itself.
+    await replica.saved().catch(() => {});
+    return replica;
+  } catch (error) {
+    log.close();
     throw error;
   }
 }

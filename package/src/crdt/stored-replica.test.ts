@@ -42,7 +42,7 @@ class Browser {
     const log: UpdateLog = {
       actor,
       exchange: (afterKey, updates) => transact(() => this.exchange(afterKey, updates)),
-      compact: (key, update) => transact(() => void (this.rows = [{ key, update }, ...this.after(key)])),
+      compact: (key, update) => transact(() => this.compact(key, update)),
       listen: (onAppend) => void this.listeners.add(() => life.isKilled || later(onAppend)),
       close() {},
     };
@@ -72,6 +72,12 @@ class Browser {
       await turn();
       for (const queue of [this.transactions, this.events]) for (const run of queue.splice(0)) run();
     }
+  }
+
+  private compact(key: number, state: Uint8Array): void {
+    const all = this.rows.map(({ update }) => update);
+    assert.ok(!Replica.decode(schema, "reader", all).merge(state), "a state has only changes that are in the log");
+    this.rows = [{ key, update: state }, ...this.after(key)];
   }
 
   private after(afterKey: number) {
@@ -153,6 +159,16 @@ test("an edit is appended once however many tabs merge it, and an observer's own
   await browser.settle();
   assert.deepEqual([a.replica.value.items, browser.rows.length], [[1, 2], 2]);
   assert.deepEqual(browser.problems, ["an observer has thrown an error"]);
+});
+
+test("the caller may reuse a buffer as soon as it has been merged", async () => {
+  const [browser, other] = [new Browser(), new Replica(schema, "other")];
+  other.mutate(({ last }) => last.set(7));
+  const buffer = other.encode();
+  browser.open("a").replica.merge(buffer);
+  buffer.fill(0);
+  await browser.settle();
+  assert.equal(browser.open("b").replica.value.last, 7);
 });
 
 test("a few large updates are compacted too", async () => {

@@ -23,7 +23,7 @@ import type { Log } from "@quorate/net/log";
 import { type Compaction, LogWriter } from "./log-writer.ts";
 import type { Unread, UpdateLog } from "./update-log.ts";
 
-interface Settings {
+export interface Settings {
   readonly logger: Log;
   readonly onFatal: (error: QuorateError) => void;
   readonly compaction: Compaction;
@@ -208,6 +208,10 @@ export class StoredReplica<Value, Handle> {
 
   private checkOpen(): void {
     if (this.closing !== undefined) throw closedError();
+    this.checkNotEnded();
+  }
+
+  private checkNotEnded(): void {
     if (this.ended !== undefined) throw this.ended;
   }
 
@@ -222,20 +226,21 @@ export class StoredReplica<Value, Handle> {
 
   private async round(): Promise<void> {
     this.nextRound = undefined;
-    if (this.ended !== undefined) throw this.ended;
+    this.checkNotEnded();
     const { logger } = this.settings;
     const sendable = this.outbox.length;
-    // A tab that only reads leaves compaction to those that write, except on opening, because they may never stay for it.
+    // A tab that only reads leaves compaction to those that write. But it does compact when it opens, because tabs that
+    // close right after their edits never get to it.
     const compact = this.writer.hasUnsaved || this.isFirstRound ? this.writer.prepareCompaction() : undefined;
     this.isFirstRound = false;
     try {
       await this.writer.round();
     } catch (cause) {
       if (cause instanceof CrdtError) this.fail(`another tab's edit cannot be merged (${cause.message})`);
-      throw (
-        this.ended ??
-        new QuorateError("storage", `the changes are not saved yet: ${asError(cause).message}`, "unknown", { cause })
-      );
+      this.checkNotEnded();
+      throw new QuorateError("storage", `the changes are not saved yet: ${asError(cause).message}`, "unknown", {
+        cause,
+      });
     }
     if (this.ended !== undefined) return;
     this.isFailing = false;

@@ -143,6 +143,12 @@ for (const [where, indexIn, longest] of [
   });
 }
 
+test("a new actor takes the rank of a removed branch, instead of going deeper", () => {
+  const list: string[] = [];
+  for (const name of ["a", "b", "c"]) new Author(name).insert(list, list.length);
+  assert.equal(new Author("d").place(list[0], list[2]).length, list[1]!.length);
+});
+
 test("in the worst case, between the two latest insertions, a position grows by five characters each time", () => {
   const [author, list] = [new Author("9f2c41d07be3"), [] as string[]];
   for (let i = 0; i < 400; i++) author.insert(list, list.length >> 1);
