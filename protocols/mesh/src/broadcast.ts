@@ -1,5 +1,6 @@
 /**
- * Sends changes and published messages to all members.
+ * Sends changes and published messages to all members. Those of one event-loop turn leave together at its end, and
+ * none waits for a timer.
  *
  * In a small mesh, a member sends its own straight to every other member. That takes no more packets than a tree, and a
  * member that stands still delays nobody else. In a large mesh they travel along Plumtree's spanning tree, so that each
@@ -19,7 +20,6 @@ import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/
 
 import { batches, type Change } from "./change.ts";
 import { changesCodec } from "./changes-codec.ts";
-import { Pacing } from "./pacing.ts";
 import { Patience } from "./patience.ts";
 import { messageBatchCodec } from "./codec.ts";
 import type { MessageBatch } from "./message-store.ts";
@@ -43,38 +43,14 @@ const MARK_INTERVALS = 2;
 /** A source stays the root for this many intervals after its last marked message. */
 const ROOT_INTERVALS = 3 * MARK_INTERVALS;
 
-type TreeMessage = BroadcastVocabulary["Message"];
-
-interface Held {
-  readonly to: NodeId;
-  readonly message: Extract<TreeMessage, { type: "gossip" }>;
-}
-
-/** A context for Plumtree that queues the payloads which Plumtree forwards, so that `release` can send them together. */
-class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
-  private readonly held: Held[];
-
-  constructor(ctx: Ctx, broadcast: Broadcast, held: Held[]) {
-    super(ctx, broadcast);
-    this.held = held;
-  }
-
-  override sendEagerly(to: NodeId, message: TreeMessage): void {
-    if (message.type === "gossip") this.held.push({ to, message });
-    else super.sendEagerly(to, message);
-  }
-}
-
 /** The ids of published messages begin with this character, which tells them apart from changes of the data. */
 const PUBLISHED = "!";
 
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
-  readonly pacing: Pacing;
   private readonly tree: Plumtree;
   private readonly patience: Patience;
-  /** This member's changes that wait for the next round, and other members' payloads that wait to be forwarded. */
+  /** This member's changes that wait for the end of the event-loop turn. */
   private readonly unsent: Change[] = [];
-  private readonly held: Held[] = [];
   /** The source whose messages shape the tree, and the time until which it keeps that role without a new mark. */
   private root = "";
   private rootUntil = -Infinity;
@@ -86,16 +62,14 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.intervalMs = intervalMs;
-    this.pacing = new Pacing(intervalMs);
     this.patience = new Patience(intervalMs);
     this.tree = new Plumtree({
       // Message ids are announced late and in large batches, because they are only needed after a failure. After an
-      // announcement, a member waits `graftMs` for the message itself. That is longer than pacing can delay a change on
+      // announcement, a member waits `graftMs` for the message itself. That is longer than a change needs for
       // its way through the tree, so a slow link is not mistaken for a broken one.
       lazyMs: Math.ceil(intervalMs / 4),
       graftMs: Math.max(100, intervalMs >> 1),
       regraftMs: 100,
-      seenMax: 8192,
       // Plumtree needs a payload only for the repairs of the next second. Anti-entropy supplies older ones.
       keptBytes: Math.min(bufferBytes, 1 << 20),
     });
@@ -111,21 +85,15 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     for (const change of changes) this.unsent.push(change);
   }
 
-  /**
-   * Whether something is waiting, and pacing lets a round go now. Ask at the end of each event-loop turn.
-   * @param hasMessages - Whether this member has published messages that wait for the round.
-   */
-  isDue(ctx: Ctx, hasMessages: boolean): boolean {
-    if (!hasMessages && this.unsent.length + this.held.length === 0) return false;
-    return this.pacing.admit(ctx, hasMessages || this.held.some(({ message }) => message.id.startsWith(PUBLISHED)));
+  get hasUnsent(): boolean {
+    return this.unsent.length > 0;
   }
 
   /**
-   * Sends a round: all that is waiting, and then the `published` messages, which so follow the writes before them.
+   * Sends the queued changes, and then the `published` messages, which so follow the writes before them.
    * @param everyone - In a small mesh, the addresses of all other members.
    */
   release(ctx: Ctx, published: readonly MessageBatch[], everyone: readonly NodeId[] | undefined): void {
-    for (const { to, message } of this.held.splice(0)) ctx.sendEagerly(to, this.message(message));
     if (everyone === undefined) return this.sendAlongTree(ctx, published);
     const parts: MeshMessage[] = [];
     for (const changes of batches(this.unsent.splice(0), BATCH_BYTES)) parts.push({ type: "written", changes });
@@ -156,10 +124,10 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
-    const holding = new Holding(ctx, this, this.held);
+    const part = new Embedded(ctx, this);
     if (message.type === "gossip" && !this.isShaping(ctx, message.id)) {
-      this.tree.relay(holding, from, message);
-    } else this.tree.onMessage(holding, from, message);
+      this.tree.relay(part, from, message);
+    } else this.tree.onMessage(part, from, message);
     const { delivered } = this;
     this.delivered = undefined;
     return delivered === undefined ? [] : decode(changesCodec, delivered);

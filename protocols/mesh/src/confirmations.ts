@@ -74,10 +74,8 @@ export class Confirmations {
   /**
    * Sends the confirmations and answers that are due. Call it after all changes have been passed to `persist`, so that
    * the write-ahead rule (K4) holds these messages back until the changes are durable.
-   * @param isPaced - Whether pacing is delaying the broadcast. If so, members are told to fetch the changes instead of
-   *   waiting for them.
    */
-  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership, isPaced: boolean): void {
+  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership): void {
     for (const [from, { dot, answered }] of this.asked) {
       const counter = this.storedOf(replica, dot);
       if (counter <= answered) continue;
@@ -86,7 +84,7 @@ export class Confirmations {
       else this.asked.set(from, { dot, answered: counter });
     }
     if (this.waits.length > 0) this.waits = this.waits.filter((wait) => !this.answer(ctx, wait));
-    if (this.waits.length > 0) this.ask(ctx, actor, membership, isPaced);
+    if (this.waits.length > 0) this.ask(ctx, actor, membership);
     else if (this.confirmed.size > 0) this.confirmed.clear();
     this.due = undefined;
   }
@@ -106,9 +104,9 @@ export class Confirmations {
     return true;
   }
 
-  private ask(ctx: Ctx, actor: Actor, membership: Membership, isPaced: boolean): void {
+  private ask(ctx: Ctx, actor: Actor, membership: Membership): void {
     if (this.due === undefined) return;
-    const mustFetch = isPaced || this.due === "retry";
+    const mustFetch = this.due === "retry";
     const { counter } = this.waits.at(-1)!;
     const count = this.waits.reduce((most, { replicas }) => Math.max(most, replicas), 0);
     const lacks = (address: NodeId): boolean => (this.confirmed.get(address) ?? 0) < counter;

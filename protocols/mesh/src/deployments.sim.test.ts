@@ -491,17 +491,17 @@ test("a member that is cut off and suspects all others makes none of them seem d
 });
 
 for (const size of [3, 20]) {
-  test(`among ${size} busy members, an express message waits for no round, and follows the earlier messages`, () => {
+  test(`among ${size} busy members, a message for one member follows the earlier messages`, () => {
     const mesh = new Deployment(named(size), 1, [1, 1]);
     mesh.join(...named(size));
     mesh.simulation.runFor(3000);
     for (let i = 0; i < 40; i++) {
       mesh.request("n0", { type: "publish", topic: "news", data: "earlier" });
-      mesh.request("n0", { type: "express", topic: "news", data: `${i}`, to: i % 2 === 0 ? "n1" : undefined });
+      mesh.request("n0", { type: "tell", topic: "news", data: `${i}`, to: "n1" });
       mesh.simulation.runFor(size === 3 ? 2 : 1);
       if (size === 3) assert.deepEqual(mesh.received.get("n1")!.slice(-2), ["earlier", `${i}`]);
     }
     mesh.simulation.runFor(1000);
-    assert.deepEqual([mesh.received.get("n1")!.length, mesh.received.get("n2")!.length], [80, size === 3 ? 60 : 80]);
+    assert.deepEqual([mesh.received.get("n1")!.length, mesh.received.get("n2")!.length], [80, size === 3 ? 40 : 80]);
   });
 }

@@ -87,8 +87,6 @@ export class MeshNode implements Process<MeshVocabulary> {
   private tickedAt = 0;
   private savedAt = 0;
   private leaving: RequestId[] = [];
-  /** Whether a message is waiting that pacing must not hold back. */
-  private hasExpress = false;
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
     this.config = Object.freeze(config);
@@ -146,8 +144,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "publish":
         this.messaging.publish(request);
         return ctx.replyEagerly(id, { type: "done" });
-      case "express":
-        this.express(ctx, request);
+      case "tell":
+        this.tell(ctx, request);
         return ctx.replyEagerly(id, { type: "done" });
       case "write":
       case "increment":
@@ -163,8 +161,6 @@ export class MeshNode implements Process<MeshVocabulary> {
         this.confirmations.abandon(request.request);
         return ctx.replyEagerly(id, { type: "done" });
       case "handOver":
-        // Number the messages that pacing has held back, so that the handover covers them.
-        this.hasExpress = true;
         return this.handover.start(id);
       case "leave":
         return this.onLeave(ctx, id);
@@ -234,7 +230,6 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "seeds") return this.joining.onTimer();
     if (timer === "gap") return this.antiEntropy.onGapTimer(ctx, this.replica);
     if (timer === "confirm") return this.confirmations.onTimer();
-    if (timer === "pace") return this.broadcast.pacing.onTimer();
     if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
     // This timer only causes another `onIdle`, which reports the next keys or confirms a handover.
     if (timer === "report") return;
@@ -269,10 +264,9 @@ export class MeshNode implements Process<MeshVocabulary> {
   onIdle(ctx: Ctx): void {
     const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
-    this.flush(ctx);
     this.messaging.unblock(ctx);
-    if (this.hasExpress || this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
-    this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
+    this.sendQueued(ctx);
+    this.confirmations.settle(ctx, this.actor, replica, membership);
     // The host may still give up when it sees the join's response, as it does for a wrong secret. So this member takes
     // over no data until the turn after that response.
     const { hasJoined } = this.joining;
@@ -317,8 +311,7 @@ export class MeshNode implements Process<MeshVocabulary> {
    */
   private onLeave(ctx: Ctx, id: RequestId): void {
     for (const entry of this.tracked()) this.write(ctx, { ...entry, type: "write", value: undefined });
-    this.flush(ctx);
-    this.sendRound(ctx);
+    this.sendQueued(ctx);
     this.messaging.gossip(ctx, this.membership.sample(ctx, HEIRS), this.members);
     this.leaving.push(id);
     this.membership.leave(ctx);
@@ -370,21 +363,19 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (dot !== undefined && !this.replica.hasSeen(dot)) this.antiEntropy.onGap(ctx, from, dot);
   }
 
-  private express(ctx: Ctx, { to, topic, data }: Extract<MeshRequest, { type: "express" }>): void {
+  private tell(ctx: Ctx, { to, topic, data }: Extract<MeshRequest, { type: "tell" }>): void {
     // In a large mesh, direct messages would need a connection between every two members.
-    if (to === undefined || to === ctx.self || !this.membership.isSmall) {
-      this.hasExpress = true;
-      return this.messaging.publish({ topic, data });
-    }
+    if (to === ctx.self || !this.membership.isSmall) return this.messaging.publish({ topic, data });
     // Send the earlier writes and messages first, so that this one follows them on the connection.
-    this.flush(ctx);
-    this.sendRound(ctx);
+    this.sendQueued(ctx);
     ctx.sendEagerly(to, { type: "direct", name: this.config.name, topic, data });
   }
 
-  private sendRound(ctx: Ctx): void {
+  /** Broadcasts the writes and messages that this member has made since the last call. */
+  private sendQueued(ctx: Ctx): void {
     const { membership } = this;
-    this.hasExpress = false;
+    this.flush(ctx);
+    if (!this.broadcast.hasUnsent && !this.messaging.hasUnsent) return;
     const published = this.messaging.flush(ctx, this.actor);
     this.broadcast.release(ctx, published, membership.isSmall ? membership.others(ctx) : undefined);
   }

@@ -290,21 +290,6 @@ test("a new member receives a large state in small pieces, and keeps it on its d
   assert.equal(cluster.at("b").store.size(USERS), 3000);
 });
 
-test("a member that writes without pause sends many writes in one message", () => {
-  const [slow, fast] = [50, 1].map((gapMs) => {
-    const cluster = new Cluster("a b");
-    const before = cluster.bytesSent;
-    for (let i = 0; i < 500; i++) {
-      cluster.write("a", `u${i}`, "");
-      cluster.simulation.runFor(gapMs);
-    }
-    cluster.simulation.runFor(20);
-    assert.equal(cluster.at("b").store.size(USERS), 500);
-    return cluster.bytesSent - before;
-  });
-  assert.ok(fast! < 0.5 * slow!, `${fast} and ${slow} bytes`);
-});
-
 test("a join does not wait for the data of a seed that has to give way after a long partition", () => {
   const cluster = new Cluster("a b c");
   for (const node of cluster.nodes) cluster.count(node, 1);

@@ -38,6 +38,9 @@ export interface Dropped {
   readonly publishedAt: number;
 }
 
+/** The memory that a stored batch takes besides its messages. Most batches have only one message. */
+const BATCH_OVERHEAD_BYTES = 256;
+
 /** Estimates the memory that a message takes. The constant stands for the objects around its data. */
 export function publicationBytes({ topic, data }: Publication): number {
   return 128 + topic.length + data.length;
@@ -66,7 +69,7 @@ export class MessageStore {
   add(batch: MessageBatch, now: number, publishedAt: number): void {
     const key = `${batch.publisher}.${batch.first}`;
     if (this.batches.has(key)) return;
-    const bytes = batch.messages.reduce((sum, each) => sum + publicationBytes(each), 0);
+    const bytes = batch.messages.reduce((sum, each) => sum + publicationBytes(each), BATCH_OVERHEAD_BYTES);
     // When the buffer is full, free a quarter of it at once, so that the next batches fit without another eviction.
     if (this.bytes + bytes > this.limitBytes) this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
     this.batches.set(key, { batch, bytes, storedAt: now, publishedAt });

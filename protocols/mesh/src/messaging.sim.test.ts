@@ -124,20 +124,32 @@ for (const size of [3, 6, 12]) {
   });
 }
 
-test("sustained messages share packets, and an occasional one does not wait behind sustained writes", () => {
-  const mesh = new Deployment(["a", "b"], 1, [1, 1]);
-  mesh.join("a", "b");
-  for (let i = 0; i < 1000; i++) mesh.publish("a", "1");
-  mesh.simulation.runFor(21);
-  assert.equal(mesh.received.get("b")!.length, 1000);
-  assert.ok(mesh.sent.get("published")! < 300, `${mesh.sent.get("published")} packets in five seconds`);
-  for (let i = 1; i <= 3000; i++) {
-    mesh.request("a", { type: "increment", collection: VISITS, amount: 1 });
-    mesh.simulation.runFor(1);
-    if (i % 500 !== 0) continue;
-    mesh.publish("a", `${i}`);
-    assert.equal(mesh.received.get("b")!.at(-1), `${i}`);
+for (const [size, hops] of [
+  [3, 1],
+  [20, 8],
+] as const) {
+  test(`among ${size} members, sustained writes and messages take only the network's time`, () => {
+    const mesh = new Deployment(named(size), 1, [1, 1]);
+    mesh.join(...named(size));
+    mesh.simulation.runFor(3000);
+    for (let i = 1; i <= 200; i++) {
+      if (i <= 100) mesh.request("n0", { type: "increment", collection: VISITS, amount: 1 });
+      else mesh.request("n0", { type: "publish", topic: "news", data: "1" });
+      mesh.simulation.runFor(hops + 1);
+      for (const node of mesh.running)
+        assert.equal(mesh.at(node).replica.store.count(VISITS) + mesh.received.get(node)!.length, i);
+    }
+  });
+}
+
+test("the writes and the messages of one turn travel in one batch each", () => {
+  const mesh = started("a", "b");
+  for (let i = 0; i < 100; i++) {
+    mesh.request("a", { type: "increment", collection: VISITS + i, amount: 1 });
+    mesh.request("a", { type: "publish", topic: "news", data: "1" });
   }
+  mesh.simulation.runFor(21);
+  assert.deepEqual([mesh.sent.get("written"), mesh.sent.get("published"), mesh.received.get("b")!.length], [1, 1, 100]);
 });
 
 test("the broadcast tree settles while all members write over a slow network", () => {

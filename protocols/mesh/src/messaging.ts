@@ -86,7 +86,7 @@ export class Messaging {
     this.startedAt = ctx.now;
   }
 
-  /** Queues a message until the broadcast's next round, so that the messages of one round travel in one batch. */
+  /** Queues a message until the end of the event-loop turn, so that the messages of one turn travel in one batch. */
   publish({ topic, data }: Publication): void {
     this.unsent.push({ topic, data });
   }

@@ -232,10 +232,10 @@ export type MeshRequest =
   /** Broadcasts a message to all members, including this one. Answered at once. */
   | ({ readonly type: "publish" } & Publication)
   /**
-   * Publishes a message that somebody is waiting for, so pacing does not hold it back. If only the member at `to` needs
-   * it, a small mesh sends it to that member alone, and does not repair its loss (mesh-R28). Answered at once.
+   * Sends a message that only the member at `to` needs. A small mesh sends it to that member alone, and does not repair
+   * its loss. A large one publishes it (mesh-R28). Answered at once.
    */
-  | ({ readonly type: "express"; readonly to: NodeId | undefined } & Publication)
+  | ({ readonly type: "tell"; readonly to: NodeId } & Publication)
   /** Writes or deletes a key. It takes effect on the local replica and is answered at once. */
   | ({ readonly type: "write" } & Write)
   | ({ readonly type: "increment" } & Increment)
@@ -297,7 +297,6 @@ export type MeshVocabulary = VocabularyOf<{
     | "confirm"
     | "sweep"
     | "report"
-    | "pace"
     | "repair"
     | `swim:${SwimVocabulary["Timer"]}`
     | `tree:${BroadcastVocabulary["Timer"]}`;

@@ -500,11 +500,11 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   /**
-   * Publishes a message that somebody is waiting for, without pacing. `to` is the address of the only member that needs it.
+   * Sends a message that only the member at the address `to` needs. It may be lost if the connection breaks.
    * @internal
    */
-  express(topic: string, message: Uint8Array, to?: string): void {
-    this.member.write({ type: "express", to, ...publicationOf(topic, message) });
+  tell(to: string, topic: string, message: Uint8Array): void {
+    this.member.write({ type: "tell", to, ...publicationOf(topic, message) });
   }
 
   /** @internal */

@@ -139,19 +139,19 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options)) this.channel.command(this.namespace.name, { type: "join", to: selectionOf(options), rooms });
+    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "join", to: selectionOf(options), rooms });
     super.addSockets(options, rooms);
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): void {
     if (!isLocal(options))
-      this.channel.command(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
+      this.channel.send(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
     super.delSockets(options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
     if (!isLocal(options))
-      this.channel.command(this.namespace.name, { type: "disconnect", to: selectionOf(options), close });
+      this.channel.send(this.namespace.name, { type: "disconnect", to: selectionOf(options), close });
     super.disconnectSockets(options, close);
   }
 

@@ -89,7 +89,6 @@ export class Channel<Message> {
     this.servers = mesh.reservedPresence(key);
     this.subscribe();
     this.servers.track(this.notices.id, mesh.address);
-    // An express message takes the writes before it along, which might otherwise wait for the next round.
     this.announce({ type: "opened", address: mesh.address });
   }
 
@@ -98,16 +97,9 @@ export class Channel<Message> {
     return this.mesh.isClosed ? [] : [...this.listed().keys()].filter((id) => id !== this.notices.id);
   }
 
-  /** Sends an event, which may wait a moment to share a packet with others. */
+  /** Sends a message that needs no answer to the other servers. */
   send(namespace: string, message: Message, isForClients: boolean = false): void {
-    if (this.warnIfClosed()) return;
-    const notice: Notice<Message> = { type: "message", namespace, message };
-    for (const part of this.notices.encode(notice, isForClients)) this.mesh.publish(this.topic, part);
-  }
-
-  /** Sends a change of rooms or connections at once, because other instances' next events depend on it. */
-  command(namespace: string, message: Message): void {
-    if (!this.warnIfClosed()) this.announce({ type: "message", namespace, message });
+    if (!this.warnIfClosed()) this.announce({ type: "message", namespace, message }, isForClients);
   }
 
   /** Sends a message, and passes the other servers' answers to `answers`. This also works after {@link close}. */
@@ -172,7 +164,7 @@ export class Channel<Message> {
     const { number = 0, address } = notice.request ?? {};
     const respond = (response: Response, isForClients = false): void => {
       if (address === undefined || this.warnIfClosed()) return;
-      for (const part of this.partsOf(response, isForClients)) this.mesh.express(responsesFor(from), part, address);
+      for (const part of this.partsOf(response, isForClients)) this.mesh.tell(address, responsesFor(from), part);
     };
     const receiver = this.find(notice.namespace);
     if (receiver === undefined) return respond({ type: "absent", number });
@@ -238,7 +230,7 @@ export class Channel<Message> {
   }
 
   private announce(notice: Notice<Message>, isForClients = false): void {
-    for (const part of this.notices.encode(notice, isForClients)) this.mesh.express(this.topic, part);
+    for (const part of this.notices.encode(notice, isForClients)) this.mesh.publish(this.topic, part);
   }
 
   /** A client chooses what its acknowledgement contains, so one that cannot be encoded must not end the process. */
