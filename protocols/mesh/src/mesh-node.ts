@@ -25,7 +25,7 @@ import { type NodeId, type Process, type RequestId, unreachable } from "@quorate
 
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcast } from "./broadcast.ts";
-import type { Change, Write } from "./change.ts";
+import type { Change, Collection, Write } from "./change.ts";
 import { ClockCheck } from "./clock-check.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Expiry } from "./expiry.ts";
@@ -329,8 +329,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       }
     }
     const { store } = this.replica;
-    for (const { dot, collection, key } of store.entries("presence")) {
-      if (actors.has(dot.actor)) store.touch(collection, key);
+    for (const actor of actors) {
+      for (const [collection, keys] of store.trackedBy(actor)) for (const key of keys) store.touch(collection, key);
     }
   }
 
@@ -393,7 +393,14 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /** The presence entries of this member. */
   private tracked(): readonly Write[] {
-    return this.replica.store.entries("presence").filter(({ dot }) => dot.actor === this.actor);
+    const { store } = this.replica;
+    const own = (collection: Collection, key: string): readonly Write[] =>
+      store
+        .at(collection, key)
+        .flatMap((entry) => (entry.dot.actor === this.actor ? { ...entry, collection, key } : []));
+    return [...store.trackedBy(this.actor)].flatMap(([collection, keys]) =>
+      [...keys].flatMap((key) => own(collection, key)),
+    );
   }
 
   private flush(ctx: Ctx): void {

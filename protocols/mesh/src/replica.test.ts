@@ -37,6 +37,24 @@ for (const send of [sendChanges, sendState]) {
     send(a, b);
     assert.deepEqual([a.store.rows(), b.store.rows()], [[], []]);
   });
+
+  test(`each actor's presence keys follow its own writes and others' deletes (${send.name})`, () => {
+    const [a, b, collection] = [new Replica(10_000), new Replica(10_000), collectionOf("presence", "room")];
+    const tracked = () =>
+      ["1-a", "1-b"].map((actor) => [...b.store.trackedBy(actor).values()].map((keys) => [...keys]));
+    for (const key of ["ada", "bob"]) a.write("1-a", { collection, key, value: "1" });
+    b.write("1-b", { collection, key: "ada", value: "1", expiresMs: 5 });
+    send(a, b);
+    assert.deepEqual(tracked(), [[["ada", "bob"]], [["ada"]]]);
+    assert.deepEqual(
+      [4, 5].map((nowMs) => b.store.hasTracked(collection, ["1-b"], nowMs)),
+      [true, false],
+    );
+    a.write("1-a", { collection, key: "ada", value: undefined });
+    b.delete("1-b", collection, "bob");
+    send(a, b);
+    assert.deepEqual(tracked(), [[], [["ada"]]]);
+  });
 }
 
 test("writes that happen while a state arrives in pieces survive the join", () => {

@@ -9,16 +9,8 @@
 import type { Actor, Dot } from "@quorate/clocks";
 import { demand } from "@quorate/kernel";
 
-import {
-  type Change,
-  type Collection,
-  type DataType,
-  type Entry,
-  hasExpired,
-  isOfType,
-  sameDot,
-  typeOf,
-} from "./change.ts";
+import { type Change, type Collection, type Entry, hasExpired, isOfType, sameDot, typeOf } from "./change.ts";
+import type { TrackedKeys } from "./presence-index.ts";
 import { addTo, foldShares, mergeShares, sumOf } from "./shares.ts";
 import { earliestOf, pack, type Packed, ROW, type Rows, Table, unpack, withValue } from "./table.ts";
 
@@ -75,14 +67,27 @@ export class Store {
     return this.unreported.length > 0;
   }
 
-  /** Whether the collection has any data. With `isListed`, only the entries of the actors that it accepts count. */
-  has(collection: Collection, nowMs: number = 0, isListed?: (actor: Actor) => boolean): boolean {
-    for (const packed of this.table.keys(collection).values()) {
-      if (!isLive(packed, nowMs)) continue;
-      if (isListed === undefined) return true;
-      if (unpack(packed).some((entry) => !hasExpired(entry, nowMs) && isListed(entry.dot.actor))) return true;
+  /** Whether the collection has any data. */
+  has(collection: Collection, nowMs: number = 0): boolean {
+    if (!this.table.has(collection)) return false;
+    for (const packed of this.table.keys(collection).values()) if (isLive(packed, nowMs)) return true;
+    return false;
+  }
+
+  /** Whether one of these actors has an entry in a presence list. */
+  hasTracked(collection: Collection, actors: Iterable<Actor>, nowMs: number): boolean {
+    if (!this.table.has(collection)) return false;
+    for (const actor of actors) {
+      for (const key of this.trackedBy(actor).get(collection) ?? []) {
+        if (this.at(collection, key, nowMs).some(({ dot }) => dot.actor === actor)) return true;
+      }
     }
     return false;
+  }
+
+  /** The keys of an actor's presence entries, including expired ones that are still in memory. */
+  trackedBy(actor: Actor): TrackedKeys {
+    return this.table.presence.of(actor);
   }
 
   /** The collections whose names begin with `prefix`, even if all their entries have expired. This looks at every name. */
@@ -115,11 +120,10 @@ export class Store {
     return this.at(collection, "", nowMs).reduce((sum, entry) => sum + sumOf(entry), 0);
   }
 
-  /** All entries, or those of one data type, each with its collection and key. */
-  entries(type?: DataType): (Entry & { readonly collection: Collection; readonly key: string })[] {
+  /** All entries, each with its collection and key. */
+  entries(): (Entry & { readonly collection: Collection; readonly key: string })[] {
     const found: ReturnType<Store["entries"]> = [];
     this.table.forEach((collection, key, packed) => {
-      if (type !== undefined && !isOfType(collection, type)) return;
       for (const entry of unpack(packed)) found.push({ ...entry, collection, key });
     });
     return found;

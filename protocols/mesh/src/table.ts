@@ -10,6 +10,7 @@ import type { Dot } from "@quorate/clocks";
 import { demand } from "@quorate/kernel";
 
 import { type Collection, type Entry, isOfType, NEVER } from "./change.ts";
+import { PresenceIndex } from "./presence-index.ts";
 
 /**
  * The entries of one key, one on each line: `expiry actor counter value`. Values are JSON, which has no line breaks.
@@ -28,10 +29,15 @@ export class Table {
   bytes = 0;
   /** No entry expires before this time. It may be too early, because removing an entry does not raise it. */
   earliestMs: number = Infinity;
+  readonly presence: PresenceIndex = new PresenceIndex();
   private readonly collections: Map<Collection, Packed | Map<string, Packed>> = new Map();
 
   names(): Iterable<Collection> {
     return this.collections.keys();
+  }
+
+  has(collection: Collection): boolean {
+    return this.collections.has(collection);
   }
 
   get(collection: Collection, key: string): Packed | undefined {
@@ -51,6 +57,7 @@ export class Table {
     const found = collections.get(collection);
     const before = typeof found === "string" ? found : found?.get(key);
     this.bytes += rowBytes(collection, key, packed) - rowBytes(collection, key, before);
+    if (isOfType(collection, "presence")) this.presence.update(collection, key, unpack(before), unpack(packed));
     if (packed === undefined) {
       if (typeof found === "object") found.delete(key);
       if (typeof found !== "object" || found.size === 0) collections.delete(collection);

@@ -99,9 +99,9 @@ export class NamedValue {
 
   /** Whether a read would find anything. A presence entry counts only while the member that tracks it is reachable. */
   get hasData(): boolean {
-    const { members } = this.member.node;
-    const isListed = typeOf(this.collection) === "presence" ? (actor: string) => members.has(actor) : undefined;
-    return this.store.has(this.collection, Date.now(), isListed);
+    const { store, collection } = this;
+    if (typeOf(collection) !== "presence") return store.has(collection, Date.now());
+    return store.hasTracked(collection, this.member.node.members.keys(), Date.now());
   }
 
   /** The keys that have not expired, sorted. */
@@ -345,7 +345,11 @@ export class MeshPresence<T = Json> {
 
   /** All entries, sorted by key. A key that several members track appears once for each of them. */
   get list(): Tracked<T>[] {
-    return this.place.keys.flatMap((key) => this.get(key));
+    const { store, member, collection } = this.place;
+    const keys = [...member.node.members.keys()].flatMap((actor) => [
+      ...(store.trackedBy(actor).get(collection) ?? []),
+    ]);
+    return [...new Set(keys)].toSorted().flatMap((key) => this.get(key));
   }
 
   /**

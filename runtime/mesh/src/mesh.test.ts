@@ -98,6 +98,29 @@ test("the presence of a crashed member leaves no names behind", async (t) => {
   b.counter("room/1").increment();
 });
 
+test("tracking, listing and news of members read none of a crashed member's presence", async (t) => {
+  const a = await member(t, "a", { pruneAfterMs: 600_000 });
+  for (let i = 0; i < 100; i++) a.presence("online").track(`gone ${i}`, {});
+  const b = await member(t, "b", { seeds: [a.address], pruneAfterMs: 600_000 });
+  const table = b["member"].node.replica.store["table"];
+  const [get, keys, forEach] = (["get", "keys", "forEach"] as const).map((name) => t.mock.method(table, name).mock);
+  await a["member"].stop();
+  const successor = await member(t, "successor", { listen: a.address, seeds: [b.address], pruneAfterMs: 600_000 });
+  await until("the crash is noticed", () => b.members.every(({ name }) => name !== "a"));
+  for (const calls of [get, keys, forEach]) calls!.resetCalls();
+
+  b.presence("online").track("ada", {});
+  successor.presence("online").track("ada", {});
+  successor.setTags({ state: "ready" });
+  await Promise.all([successor.replicated(2), once(b, "update")]);
+  assert.deepEqual(
+    b.presence("online").list.map((entry) => entry.member),
+    ["b", "successor"],
+  );
+  assert.deepEqual(new Set(get!.calls.map((call) => call.arguments[1])), new Set(["ada"]));
+  assert.deepEqual([keys!.callCount(), forEach!.callCount()], [0, 0]);
+});
+
 test("handlers of connections that close at shutdown can untrack", async (t) => {
   const a = await member(t, "a");
   const room = a.presence("room");

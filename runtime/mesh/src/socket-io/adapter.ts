@@ -144,8 +144,7 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options))
-      this.channel.send(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
+    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
     super.delSockets(options, rooms);
   }
 
