@@ -96,10 +96,10 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
 });
 
 export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
-  // The tags 1 to 3 belonged to an earlier format. They stay unused, so that its records are rejected.
-  changes: [6, { changes: changesCodec }],
+  // The tags 1 to 3, 6 and 8 belonged to earlier formats. They stay unused, so that their records are rejected.
+  changes: [10, { changes: changesCodec }],
   state: [7, {}],
-  rows: [8, { rows }],
+  rows: [11, { rows }],
   merge: [9, { header, isJoin: bool, changes: changesCodec }],
   prune: [4, { generation }],
   progress: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],

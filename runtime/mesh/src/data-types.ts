@@ -287,10 +287,12 @@ export class MeshRegister<T = Json> {
 
   /**
    * Copies of the register's current values (its siblings), in the same order on all members. The list is empty before
-   * the first write, and has several values after concurrent writes.
+   * the first write. After concurrent writes it has several values, and the latest by its writer's clock comes first.
    */
   get values(): T[] {
-    return byWriter(this.place.at("")).map(({ value }) => JSON.parse(value) as T);
+    // The cast is safe because `set` stores each value together with its time.
+    const siblings = byWriter(this.place.at("")).map(({ value }) => JSON.parse(value) as [writtenMs: number, value: T]);
+    return siblings.toSorted(([a], [b]) => b - a).map(([, value]) => value);
   }
 
   /**
@@ -310,7 +312,7 @@ export class MeshRegister<T = Json> {
    * cart.set(Object.assign({}, ...cart.values, { pens: 3 }));
    */
   set(value: T, options?: MeshWriteOptions): void {
-    this.place.write("", this.place.encode(value), options);
+    this.place.write("", `[${Date.now()},${this.place.encode(value)}]`, options);
   }
 
   /**

@@ -143,12 +143,32 @@ test("concurrent writes are siblings, and an add wins over a concurrent delete",
   b.set("users").add("u7");
   await Promise.all([a.replicated(2), b.replicated(2)]);
   for (const mesh of [a, b]) {
-    assert.deepEqual(mesh.register("cart").values, [1, 2]);
+    assert.deepEqual(new Set(mesh.register("cart").values), new Set([1, 2]));
     assert.ok(mesh.set("users").has("u7"));
   }
   b.register("cart").set(3);
   await b.replicated(2);
   assert.deepEqual(a.register("cart").values, [3]);
+});
+
+test("the later of two concurrent values comes first, and all members break a tie alike", async (t) => {
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address] });
+  const nowMs = Date.now();
+  const clock = t.mock.method(Date, "now");
+  for (const laterMs of [20, 0, -20]) {
+    clock.mock.mockImplementation(() => nowMs);
+    a.register(`${laterMs}`).set("a");
+    clock.mock.mockImplementation(() => nowMs + laterMs);
+    b.register(`${laterMs}`).set("b");
+  }
+  clock.mock.restore();
+  await Promise.all([a.replicated(2), b.replicated(2)]);
+  for (const mesh of [a, b])
+    assert.deepEqual(
+      ["20", "0", "-20"].map((name) => mesh.register<string>(name).values.join("")),
+      ["ba", "ab", "ab"],
+    );
 });
 
 test("a listener reads its own writes", async (t) => {

@@ -45,7 +45,7 @@ export interface TransportEvents {
   onWarning(warning: Warning): void;
 }
 
-const VERSION = 3;
+const VERSION = 4;
 const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
