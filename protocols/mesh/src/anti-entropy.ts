@@ -89,10 +89,18 @@ export class AntiEntropy {
     replica: Replica,
   ): void {
     if (generation !== replica.generation.id) return;
-    const missing = replica.since(version);
-    ctx.sendEagerly(from, missing === undefined ? { type: "offer" } : { type: "changes", ...missing });
+    const gaps = replica.gaps(version);
+    ctx.sendEagerly(from, gaps.length > 0 ? { type: "offer", gaps } : { type: "changes", ...replica.since(version) });
     const lacks = version.actors.some((actor) => replica.counterOf(actor) < version.get(actor));
     if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
+  }
+
+  /**
+   * Takes an offered state, unless the changes that this member lacked have begun to arrive since it asked. Then it is
+   * merely behind in reading them, and a state would put it further behind.
+   */
+  onOffer(ctx: Ctx, from: NodeId, gaps: readonly Dot[] | undefined, replica: Replica): void {
+    if (gaps === undefined || gaps.some((dot) => !replica.hasSeen(dot))) this.transfer.start(ctx, from);
   }
 
   /**

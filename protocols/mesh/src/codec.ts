@@ -87,10 +87,13 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
   changes: [6, { changes: changesCodec, isComplete: bool }],
-  offer: [7, {}],
+  offer: [7, { gaps: option(list(dotCodec)) }],
   want: [19, {}],
-  pull: [8, { id: uint, offset: uint }],
-  piece: [9, { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows }],
+  pull: [8, { id: uint, offset: uint, isRetry: bool }],
+  piece: [
+    9,
+    { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows, endsRun: bool },
+  ],
   confirm: [10, { dot: dotCodec, mustFetch: bool }],
   confirmed: [11, { dot: dotCodec }],
 });

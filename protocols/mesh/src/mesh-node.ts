@@ -173,6 +173,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (message.type === "swim") return this.membership.onMessage(ctx, from, message.message);
     this.flush(ctx);
     const { replica, pruning, antiEntropy } = this;
+    antiEntropy.transfer.onHeard(from);
     switch (message.type) {
       case "tree":
         return this.onTree(ctx, from, message.message);
@@ -205,9 +206,9 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "changes":
         return this.onChanges(ctx, from, message.changes, message.isComplete);
       case "want":
-        return ctx.sendEagerly(from, { type: "offer" });
+        return ctx.sendEagerly(from, { type: "offer", gaps: undefined });
       case "offer":
-        return antiEntropy.transfer.start(ctx, from);
+        return antiEntropy.onOffer(ctx, from, message.gaps, replica);
       case "pull":
         return antiEntropy.transfer.onPull(ctx, from, message, replica, pruning.weight);
       case "piece":
@@ -495,15 +496,19 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.onGeneration(ctx, tracked, false);
   }
 
+  private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
+    const { transfer } = this.antiEntropy;
+    transfer.onPiece(from, piece);
+    for (let next; (next = transfer.takeNext());) this.stage(ctx, from, next.piece, next.header);
+  }
+
   /**
    * Buffers a piece of another member's state. After the last piece, it merges that state into ours, or replaces ours
    * with it.
    */
-  private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
+  private stage(ctx: Ctx, from: NodeId, piece: Piece, header: StateHeader): void {
     const { replica, antiEntropy } = this;
     const { transfer } = antiEntropy;
-    const header = transfer.headerOf(from, piece);
-    if (header === undefined) return;
     // Decide again for each piece, because this replica may prune actors while the transfer is in progress.
     const decision = this.pruning.decide(replica, header, piece.weight);
     if (decision === "ignore") this.joining.onOutranked(from);
@@ -511,7 +516,7 @@ export class MeshNode implements Process<MeshVocabulary> {
       replica.stage(piece.rows);
       if (piece.offset === 0) this.journal.append(ctx, { type: "state" });
       this.journal.append(ctx, { type: "rows", rows: piece.rows });
-      if (!transfer.advance(ctx, piece, header)) return;
+      if (!transfer.advance(ctx, piece)) return;
       this.onState(ctx, header, piece.weight, decision);
       // Fetch the changes that follow the snapshot now, while the sender still keeps them.
       antiEntropy.sendVersion(ctx, from, replica, true);

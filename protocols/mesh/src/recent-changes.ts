@@ -4,7 +4,7 @@
  * times the memory.
  */
 
-import type { Actor, VersionVector } from "@quorate/clocks";
+import type { Actor, Dot, VersionVector } from "@quorate/clocks";
 import { decode, encode } from "@quorate/kernel";
 
 import { bytesOf, type Change } from "./change.ts";
@@ -67,16 +67,22 @@ export class RecentChanges {
     for (const actor of this.absent.keys()) if (!counters.has(actor)) this.absent.delete(actor);
   }
 
+  /** Returns the next change of each actor that a replica with `version` needs, and that is not in this buffer. */
+  gaps(version: VersionVector, counters: ReadonlyMap<Actor, number>): readonly Dot[] {
+    return [...this.absent]
+      .filter(([actor, counter]) => counters.has(actor) && !version.has(actor, counter))
+      .map(([actor]) => ({ actor, counter: version.get(actor) + 1 }));
+  }
+
   /**
-   * Returns the changes that a replica with `version` lacks, or `undefined` if some of them are not in this buffer.
+   * Returns the changes in this buffer that a replica with `version` lacks.
    * @param counters - This replica's version. Changes of other actors are left out, because those were pruned.
    */
-  since(version: VersionVector, counters: ReadonlyMap<Actor, number>): Missing | undefined {
+  since(version: VersionVector, counters: ReadonlyMap<Actor, number>): Missing {
     const lacks = (actor: Actor, counter: number): boolean => counters.has(actor) && !version.has(actor, counter);
     const lacksAny = (last: ReadonlyMap<Actor, number>): boolean =>
       [...last].some(([actor, counter]) => lacks(actor, counter));
     const isMissing = ({ dot }: Change): boolean => lacks(dot.actor, dot.counter);
-    if (lacksAny(this.absent)) return undefined;
     const changes: Change[] = [];
     let bytes = 0;
     for (const { encoded, last } of this.chunks) {

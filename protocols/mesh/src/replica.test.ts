@@ -11,7 +11,7 @@ const USERS = collectionOf("set", "users");
 function sendChanges(from: Replica, to: Replica): void {
   from.takeUnsent();
   to.takeUnsent();
-  to.receive(from.since(to.version)!.changes);
+  to.receive(from.since(to.version).changes);
 }
 
 function sendState(from: Replica, to: Replica): void {

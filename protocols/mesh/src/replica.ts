@@ -34,11 +34,19 @@ export interface Snapshot extends StateHeader {
   readonly rows: Rows;
 }
 
+/**
+ * The least size limit for early changes, as a multiple of `bufferBytes`. By default that equals what a connection
+ * buffers, because a slow member has to read that whole queue before it gets to the state.
+ */
+const EARLY_BUFFERS = 16;
+
 export class Replica {
   readonly store: Store = new Store();
   generation: Generation = FIRST;
   /** A hash of the version. */
   digest = 0;
+  /** The estimated size of all changes that this replica has applied. It sets the pace of a state transfer. */
+  changedBytes = 0;
   /** The number of applied changes of each actor that is not pruned. */
   protected readonly counters: Map<Actor, number> = new Map();
   /** Local changes that have not been handed to the broadcast yet. */
@@ -51,7 +59,7 @@ export class Replica {
 
   /**
    * Creates an empty replica.
-   * @param bufferBytes - The size limit of `recent`, and the least size limit of `early`.
+   * @param bufferBytes - The size limit of `recent`.
    */
   constructor(bufferBytes: number) {
     this.bufferBytes = bufferBytes;
@@ -156,8 +164,13 @@ export class Replica {
     return applied;
   }
 
-  /** The next changes that a replica with this version lacks; `undefined` if they are not all among the recent ones. */
-  since(version: VersionVector): Missing | undefined {
+  /** The changes that a replica with this version needs next, and that are no longer among the recent ones. */
+  gaps(version: VersionVector): readonly Dot[] {
+    return this.recent.gaps(version, this.counters);
+  }
+
+  /** The next changes that a replica with this version lacks. They are of use only if it has no {@link gaps}. */
+  since(version: VersionVector): Missing {
     return this.recent.since(version, this.counters);
   }
 
@@ -287,7 +300,7 @@ export class Replica {
    * emptied instead of refusing the newest changes, because anti-entropy or the state supplies the older ones.
    */
   private postpone(change: Change): void {
-    if (this.earlyBytes > this.bufferBytes + this.store.bytes + this.store.stagedBytes) {
+    if (this.earlyBytes > EARLY_BUFFERS * this.bufferBytes + this.store.bytes + this.store.stagedBytes) {
       this.early.clear();
       this.earlyBytes = 0;
     }
@@ -312,6 +325,7 @@ export class Replica {
   private remember(change: Change): void {
     this.dropEarly(change.dot);
     this.recent.add(change);
+    this.changedBytes += bytesOf(change);
   }
 
   private dropEarly({ actor, counter }: Dot): void {

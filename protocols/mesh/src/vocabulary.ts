@@ -106,14 +106,16 @@ export interface Bequest {
   readonly published: number;
 }
 
-/** Asks for the piece of the state that begins at `offset`. The asking member chooses an `id` for each transfer. */
+/** Asks for the pieces of the state from `offset` on. The asking member chooses an `id` for each transfer. */
 export interface Pull {
   readonly type: "pull";
   readonly id: number;
   readonly offset: number;
+  /** Whether the member has asked for this offset before, and has had no answer yet. */
+  readonly isRetry: boolean;
 }
 
-/** A piece of a snapshot of the sender's state, in answer to a {@link Pull} with the same `id` and `offset`. */
+/** A piece of a snapshot of the sender's state, in answer to a {@link Pull} with the same `id`. */
 export interface Piece {
   readonly type: "piece";
   readonly id: number;
@@ -127,6 +129,8 @@ export interface Piece {
   /** The sender's {@link Progress.weight}. */
   readonly weight: number;
   readonly rows: Rows;
+  /** Whether this is the last piece of the answer, so that the receiver has to ask for more. */
+  readonly endsRun: boolean;
 }
 
 /** The messages that repair losses of published messages. `messaging.ts` explains their use. */
@@ -175,8 +179,11 @@ export type MeshMessage =
    * ones.
    */
   | { readonly type: "changes"; readonly changes: readonly Change[]; readonly isComplete: boolean }
-  /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole state. */
-  | { readonly type: "offer" }
+  /**
+   * Invites the receiver to `pull` the whole state. In answer to a `version`, `gaps` has the next change of each actor
+   * that the receiver lacked and the sender no longer keeps. In answer to a `want`, it is `undefined`.
+   */
+  | { readonly type: "offer"; readonly gaps: readonly Dot[] | undefined }
   /** Asks for an `offer`, because the sender needs the state of the receiver's generation. */
   | { readonly type: "want" }
   | Pull
