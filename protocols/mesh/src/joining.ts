@@ -94,6 +94,12 @@ export class Joining {
     this.source = undefined;
   }
 
+  /** Greets the seeds whose answers the join is waiting for. */
+  ask(ctx: Ctx): void {
+    const failed = this.found === "members" ? [] : this.failures.keys();
+    for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
+  }
+
   /** Takes the next steps of the join, and answers its requests if it is complete. */
   settle(ctx: Ctx, replica: Replica, membership: Membership, antiEntropy: AntiEntropy): void {
     if (!this.isActive) return;
@@ -124,11 +130,6 @@ export class Joining {
 
   protected hasHeardEnough(unanswered: number): boolean {
     return unanswered === 0;
-  }
-
-  private ask(ctx: Ctx): void {
-    const failed = this.found === "members" ? [] : this.failures.keys();
-    for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
   }
 
   /**

@@ -116,8 +116,17 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     if (earlier !== undefined) this.onLeave(earlier.self);
     this.swim.onStart(part);
     for (const record of earlier?.table.all() ?? []) {
-      if (this.members.has(record.name)) this.swim.states.onRecord(part, { ...record, state: "alive" });
+      if (record.name !== actor && this.members.has(record.name))
+        this.swim.states.onRecord(part, { ...record, state: "alive" });
     }
+  }
+
+  /** Starts SWIM again at this member's new address. Nobody else knows the old one, so that is no membership event. */
+  move(ctx: Ctx, actor: Actor): void {
+    this.members.clear();
+    this.actors.clear();
+    this.events.length = 0;
+    this.start(ctx, actor);
   }
 
   /** Exchanges member lists with the members at these addresses, so that each side learns of the other. */

@@ -135,6 +135,10 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "seeds":
         this.membership.seeds = request.addresses;
         return ctx.replyEagerly(id, { type: "done" });
+      case "moved":
+        this.membership.move(ctx, this.actor);
+        this.joining.ask(ctx);
+        return ctx.replyEagerly(id, { type: "done" });
       case "clock":
         this.wallOffsetMs = request.wallMs - ctx.now;
         return ctx.replyEagerly(id, { type: "done" });

@@ -234,6 +234,11 @@ export type MeshRequest =
   | { readonly type: "join" }
   /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
   | { readonly type: "seeds"; readonly addresses: readonly NodeId[] }
+  /**
+   * Says that the host has changed `ctx.self`, because it has learned this member's real address. That is allowed only
+   * before the member has met another one (mesh-R16). Answered at once.
+   */
+  | { readonly type: "moved" }
   /** Replaces this member's tags. Answered at once. */
   | { readonly type: "tags"; readonly tags: Tags }
   /** Broadcasts a message to all members, including this one. Answered at once. */

@@ -4,6 +4,8 @@ import { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/
 export type MeshReason =
   /** A seed has another secret, or none (`refused`). */
   | "wrongSecret"
+  /** This member reaches a seed, but the seed cannot connect to this member's address (`address`). */
+  | "unreachable"
   /** A name already has data of another type (`refused`). */
   | "wrongType"
   /** Too few replicas have confirmed the writes in time. The writes are kept, and may still reach them (`unavailable`). */
@@ -15,6 +17,7 @@ export type MeshReason =
 
 const CODES: Readonly<Record<MeshReason, QuorateErrorCode>> = {
   wrongSecret: "refused",
+  unreachable: "address",
   wrongType: "refused",
   timeout: "unavailable",
   pruned: "lost",

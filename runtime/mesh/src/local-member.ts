@@ -3,6 +3,8 @@
  * disk.
  */
 
+import { isIPv6 } from "node:net";
+
 import { QuorateError, waitFor } from "@quorate/calls";
 import { Driver } from "@quorate/host/driver";
 import { publicError } from "@quorate/host/public-error";
@@ -78,6 +80,11 @@ export class LocalMember {
     return this.transport!.address;
   }
 
+  /** If a seed receives this member's greetings but cannot connect back, returns the reason that it gives. */
+  faultOfReturn(seed: string): string | undefined {
+    return this.transport!.faultOfReturn(seed);
+  }
+
   /**
    * Recovers from disk, listens and starts the protocol. Call {@link updateSeeds} next. If this throws, call {@link stop} to release what was opened.
    */
@@ -89,6 +96,10 @@ export class LocalMember {
     const transport = new Transport(keys, turn, {
       onMessage: (from, message) => this.driver?.receive(from, message),
       onUnreachable: (address) => this.driver?.unreachable(address),
+      onMoved: (address) => {
+        this.driver!.self = address;
+        this.driver!.request({ type: "moved" }, ignore);
+      },
       onRefused: (address) => events.onRefused(address),
       onWarning: (warning) => events.onWarning(warning),
     });
@@ -156,9 +167,11 @@ export class LocalMember {
    * schedules its next run.
    */
   async updateSeeds(): Promise<void> {
-    const { addresses, faults } = await resolveSeeds(this.settings.seeds, this.settings.listen.host);
+    const { seeds, advertise } = this.settings;
+    const { addresses, faults } = await resolveSeeds(seeds, isIPv6(advertise?.host ?? ""));
     if (this.stopping !== undefined) return;
     this.seedFaults = faults;
+    this.transport!.learnFromSeeds(addresses);
     // The protocol's clock is monotonic, so it must be told when the system's time has been corrected.
     this.driver!.request({ type: "clock", wallMs: Date.now() }, ignore);
     this.driver!.request({ type: "seeds", addresses }, ignore);

@@ -103,11 +103,12 @@ test("tracking, listing and news of members read none of a crashed member's pres
   for (let i = 0; i < 100; i++) a.presence("online").track(`gone ${i}`, {});
   const b = await member(t, "b", { seeds: [a.address], pruneAfterMs: 600_000 });
   const table = b["member"].node.replica.store["table"];
-  const [get, keys, forEach] = (["get", "keys", "forEach"] as const).map((name) => t.mock.method(table, name).mock);
+  const get = t.mock.method(table, "get").mock;
+  const [keys, forEach] = [t.mock.method(table, "keys").mock, t.mock.method(table, "forEach").mock];
   await a["member"].stop();
   const successor = await member(t, "successor", { listen: a.address, seeds: [b.address], pruneAfterMs: 600_000 });
   await until("the crash is noticed", () => b.members.every(({ name }) => name !== "a"));
-  for (const calls of [get, keys, forEach]) calls!.resetCalls();
+  for (const calls of [get, keys, forEach]) calls.resetCalls();
 
   b.presence("online").track("ada", {});
   successor.presence("online").track("ada", {});
@@ -117,8 +118,8 @@ test("tracking, listing and news of members read none of a crashed member's pres
     b.presence("online").list.map((entry) => entry.member),
     ["b", "successor"],
   );
-  assert.deepEqual(new Set(get!.calls.map((call) => call.arguments[1])), new Set(["ada"]));
-  assert.deepEqual([keys!.callCount(), forEach!.callCount()], [0, 0]);
+  assert.deepEqual(new Set(get.calls.map((call) => call.arguments[1])), new Set(["ada"]));
+  assert.deepEqual([keys.callCount(), forEach.callCount()], [0, 0]);
 });
 
 test("handlers of connections that close at shutdown can untrack", async (t) => {

@@ -143,7 +143,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * starts alone.
    * @typeParam Messages - The type of each topic's messages, such as `{ news: { title: string } }`. The compiler then checks
    *   `publish` and `subscribe`. Nothing is checked at run time. By default, any topic is allowed, and messages are `unknown`.
-   * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
+   * @throws TypeError or RangeError for invalid options. MeshError `wrongSecret` if a seed has another secret, or
+   *   `unreachable` if a seed that this member reaches cannot connect back to it. QuorateError
    *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
    *   within `timeoutMs` (by default 30 s), or `cancelled`.
    *   The port and the directory are then free again.
@@ -175,7 +176,10 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     return mesh;
   }
 
-  /** The `host:port` at which other members reach this one. They can use it as a seed. */
+  /**
+   * The `host:port` at which other members reach this one. They can use it as a seed. If this member has started alone,
+   * and neither its options nor its seeds name its address, the host may change once, when it first meets another member.
+   */
   get address(): string {
     return this.member.address;
   }
@@ -378,13 +382,22 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (response.failures.length > 0) this.reportSeeds(response.found, response.failures);
   }
 
-  /** @throws MeshError `wrongSecret` if that is why a seed has failed. */
+  /** @throws MeshError `wrongSecret` or `unreachable` if that is why a seed has failed. */
   private reportSeeds(found: Found, failures: readonly SeedFailure[]): void {
     // A seed that accepts our secret but connects with another one only seems silent, because we refuse its answer. A
     // stranger can cause the same warning, so it counts only if no member of the mesh has answered.
     const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
     const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
     if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
+    for (const { address } of failures) {
+      const fault = this.member.faultOfReturn(address);
+      if (fault === undefined) continue;
+      throw new MeshError(
+        "unreachable",
+        `this member reaches the seed ${address}, but the seed cannot connect back to ${this.address} (${fault}). ` +
+          `Let it through the firewall, or set advertise to an address that leads to this member, which listens on ${this.settings.listen.host}`,
+      );
+    }
     const seeds = failures
       .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
       .join(", ");

@@ -1,5 +1,3 @@
-import { networkInterfaces } from "node:os";
-
 import { type CallOptions, checkCall } from "@quorate/calls";
 import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { metaOf, type Tags } from "@quorate/mesh";
@@ -16,7 +14,7 @@ export interface MeshOptions extends CallOptions {
   readonly tags?: Tags | undefined;
   /**
    * The `host:port` to listen on. The default port is 7946, and port 0 chooses a free one, which `address` shows. The
-   * default host is 0.0.0.0, which means all IPv4 interfaces, if there is a `secret`, and 127.0.0.1 otherwise.
+   * default host is `[::]` if there is a `secret`, which means all interfaces in IPv4 and IPv6, and 127.0.0.1 otherwise.
    */
   readonly listen?: string | undefined;
   /**
@@ -33,7 +31,8 @@ export interface MeshOptions extends CallOptions {
   readonly secret?: string | readonly string[] | undefined;
   /**
    * The address at which other members reach this one, as `host` or `host:port`. It defaults to `listen`. If
-   * that has a wildcard, the default is the first external address, or 127.0.0.1 if all seeds are on this machine.
+   * that has a wildcard, the member learns its address from how it reaches its seeds. Set it if the others have to
+   * connect through NAT or a mapped port.
    */
   readonly advertise?: string | undefined;
   /**
@@ -65,8 +64,11 @@ export interface MeshSettings {
   readonly name: string;
   readonly tags: Tags;
   readonly listen: Address;
-  /** The address to tell other members. Port 0 means the port on which this member actually listens. */
-  readonly advertise: Address;
+  /**
+   * The address to tell other members, or `undefined` if the member has to learn it. Port 0 means the port on which it
+   * actually listens.
+   */
+  readonly advertise: Address | undefined;
   readonly seeds: readonly string[];
   /** The accepted secrets, of which the first is used to connect. The list is empty if the mesh has no secret. */
   readonly secrets: readonly string[];
@@ -111,10 +113,11 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   checkWholeNumber("pruneAfterMs", pruneAfterMs, 2000);
   check(Array.isArray(options.seeds ?? []), "seeds must be an array of host:port");
   const seeds = (options.seeds ?? []).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
-  const listen = addressOf("listen", options.listen ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0"), DEFAULT_PORT);
+  const listen = addressOf("listen", options.listen ?? (secret === undefined ? "127.0.0.1" : "::"), DEFAULT_PORT);
   const { host } = listen;
-  const advertise = addressOf("advertise", options.advertise ?? reachableHost(host, seeds), 0);
-  for (const each of [host, advertise.host, ...seeds.map((seed) => seed.host)]) {
+  const known = options.advertise ?? knownHost(host, seeds);
+  const advertise = known === undefined ? undefined : addressOf("advertise", known, 0);
+  for (const each of [host, advertise?.host ?? host, ...seeds.map((seed) => seed.host)]) {
     check(
       secret !== undefined || isLoopback(each),
       `${each} is not a loopback address: a mesh across machines needs a secret`,
@@ -149,14 +152,10 @@ export function checkTags(name: string, tags: Tags): Tags {
   return { ...tags };
 }
 
-function reachableHost(host: string, seeds: readonly Address[]): string {
+/** Returns the member's own host if the one on which it listens, or its seeds, leave no choice. */
+function knownHost(host: string, seeds: readonly Address[]): string | undefined {
   if (host !== "0.0.0.0" && host !== "::") return host;
-  if (seeds.length > 0 && seeds.every((seed) => isLoopback(seed.host))) return "127.0.0.1";
-  const external = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
-  const found = external.find(({ family }) => family === "IPv4") ?? (host === "::" ? external[0] : undefined);
-  return found?.address ?? "127.0.0.1";
+  return seeds.length > 0 && seeds.every((seed) => isLoopback(seed.host)) ? "127.0.0.1" : undefined;
 }
 
 function addressOf(what: string, text: string, defaultPort: number): Address {

@@ -19,10 +19,9 @@ export interface ResolvedSeeds {
 
 /**
  * Resolves each seed's host name to all of its addresses.
- * @param listenHost - The host on which this member listens. If a name has both IPv4 and IPv6 addresses, only those of
- *   this host's family are used.
+ * @param prefersIPv6 - Which family to use if a name has addresses in both, because those lead to the same members.
  */
-export async function resolveSeeds(seeds: readonly string[], listenHost: string): Promise<ResolvedSeeds> {
+export async function resolveSeeds(seeds: readonly string[], prefersIPv6: boolean): Promise<ResolvedSeeds> {
   const faults = new Map<string, string>();
   const expand = async (seed: string): Promise<readonly string[]> => {
     const { host, port } = parseAddress(seed)!;
@@ -30,7 +29,7 @@ export async function resolveSeeds(seeds: readonly string[], listenHost: string)
     if (isLoopback(host)) return [seed];
     try {
       const all = await resolver.addressesOf(host);
-      const ofFamily = all.filter((ip) => isIPv6(ip) === isIPv6(listenHost));
+      const ofFamily = all.filter((ip) => isIPv6(ip) === prefersIPv6);
       return (ofFamily.length > 0 ? ofFamily : all).map((ip) => formatAddress({ host: ip, port }));
     } catch (error) {
       // The cast is safe because the resolver only rejects with errors.

@@ -6,6 +6,10 @@
  * there is something to send and closed when idle. The protocol keeps to a few stable neighbours, so a member at rest
  * has four connections for each: at most 60 in a mesh of 16 members, and about 24 in any larger one.
  *
+ * The only bytes that travel back are _receipts_: a line of text for each `hello` of a joining member, which says how the
+ * seed's own connection to that member is faring. Without them, a member that nobody can reach would take its seeds for
+ * dead, and start without their data.
+ *
  * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
  */
@@ -17,19 +21,24 @@ import { type MeshMessage, meshMessageCodec } from "@quorate/mesh";
 import {
   type Address,
   beginFrame,
+  connectFault,
   endFrame,
   formatAddress,
   FramedConnection,
   type Incoming,
+  isLoopback,
   lengthPrefixed,
+  ListenError,
   parseAddress,
   PeerWarnings,
   Port,
   resolver,
   type Turn,
+  unmapped,
 } from "@quorate/net";
 
 import type { Warning } from "./errors.ts";
+import { listedHost, provisionalHost } from "./own-address.ts";
 import type { Key } from "./secrets.ts";
 
 export interface TransportEvents {
@@ -42,11 +51,13 @@ export interface TransportEvents {
   onUnreachable(address: NodeId): void;
   /** Called before `onUnreachable` if the host has answered that nothing listens at this address. */
   onRefused(address: NodeId): void;
+  /** Called at most once, when this member has learned that its address is not the provisional one. */
+  onMoved(address: NodeId): void;
   onWarning(warning: Warning): void;
 }
 
 const VERSION = 4;
-const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
+const introductionCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
@@ -62,6 +73,11 @@ const IDLE_MS = 30_000;
 const FRAME_BYTES = 256 << 20;
 /** Messages to a slow member are dropped while more than this many bytes are unsent. Protocols tolerate that (K3). */
 const UNSENT_BYTES = 32 << 20;
+/**
+ * A seed that has sent this many receipts, one after the other, has had enough round trips to connect back. With fewer,
+ * it may merely have frozen.
+ */
+const RECEIPTS = 5;
 
 interface Link {
   readonly socket: TLSSocket;
@@ -71,11 +87,18 @@ interface Link {
    */
   readonly out: Writer;
   isOpen: boolean;
+  /** How often receipts have arrived on this connection, and the text of the last one. */
+  receipts: number;
+  receipt: string;
 }
 
 export class Transport {
   /** Where others reach this member. Set by {@link listen}. */
   address: NodeId = "";
+  /** Whether {@link address} may still change. It is final before any other member lists this one. */
+  private isProvisional = false;
+  /** The text of the next receipt for each member that has joined through this one and is still connected. */
+  private readonly receipts = new Map<NodeId, string>();
   /** The key with which this member connects to others. */
   private readonly key: Key;
   private readonly turn: Turn;
@@ -109,9 +132,26 @@ export class Transport {
   }
 
   /** @throws ListenError */
-  async listen(listen: Address, advertise: Address): Promise<void> {
-    const { port } = await this.port.listen(listen);
-    this.address = formatAddress({ host: advertise.host, port: advertise.port || port });
+  async listen(listen: Address, advertise: Address | undefined): Promise<void> {
+    const { host, port } = await this.port.listen(listen).catch((error: unknown) => {
+      // `::` stands for all interfaces, also on a machine that has no IPv6.
+      if (listen.host !== "::" || (error instanceof ListenError && error.inUse)) throw error;
+      return this.port.listen({ ...listen, host: "0.0.0.0" });
+    });
+    this.isProvisional = advertise === undefined;
+    this.address = formatAddress({ host: advertise?.host ?? provisionalHost(host), port: advertise?.port || port });
+  }
+
+  /** Takes the address of this machine that the resolved seeds list, unless the member's address is final. */
+  learnFromSeeds(seeds: readonly string[]): void {
+    const host = this.isProvisional ? listedHost(seeds) : undefined;
+    if (host !== undefined) this.learn(host);
+  }
+
+  /** For a seed that has not answered: the reason in its receipts, if those show that it is running. */
+  faultOfReturn(seed: NodeId): string | undefined {
+    const link = this.dataLinks.get(seed);
+    return link !== undefined && link.receipts >= RECEIPTS ? link.receipt : undefined;
   }
 
   send<M>(to: NodeId, _group: number, codec: Codec<M>, message: M, isUrgent = false): void {
@@ -127,6 +167,18 @@ export class Transport {
     await this.port.close();
   }
 
+  /** Makes `host` this member's final address. A loopback address would be of no use to other machines. */
+  private learn(host: string): void {
+    if (!this.isProvisional || host === "" || isLoopback(host)) return;
+    this.isProvisional = false;
+    const address = formatAddress({ host, port: parseAddress(this.address)!.port });
+    if (address === this.address) return;
+    this.address = address;
+    // Drop the unsent messages, because they may name the provisional address.
+    for (const { out } of [...this.dataLinks.values(), ...this.urgentLinks.values()]) out.length = 0;
+    this.events.onMoved(address);
+  }
+
   private open(to: NodeId, links: Map<NodeId, Link>): Link | undefined {
     const address = parseAddress(to);
     if (address === undefined) return undefined;
@@ -140,14 +192,20 @@ export class Transport {
       checkServerIdentity: () => undefined,
     });
     const endLimit = attempt.limit(CONNECT_MS, () => socket.destroy());
-    const link: Link = { socket, out: new Writer(), isOpen: false };
+    const link: Link = { socket, out: new Writer(), isOpen: false, receipts: 0, receipt: "" };
     links.set(to, link);
-    frame(link.out, helloCodec, { version: VERSION, address: this.address });
     let isIdle = false;
-    socket.setNoDelay().resume();
+    socket.setNoDelay().on("data", (lines: Buffer) => {
+      link.receipts++;
+      link.receipt = lines.toString().trim().split("\n").at(-1)!;
+    });
     socket.once("secureConnect", () => {
       endLimit();
       attempt.confirm(socket.remoteAddress);
+      this.learn(unmapped(socket.localAddress));
+      const queued = link.out.detach();
+      frame(link.out, introductionCodec, { version: VERSION, address: this.address });
+      link.out.raw(queued);
       link.isOpen = true;
       socket.setTimeout(IDLE_MS);
       flush(link);
@@ -156,7 +214,10 @@ export class Transport {
       isIdle = socket.writableLength === 0;
       socket.destroy();
     });
-    socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      const { code = "" } = error;
+      if (this.receipts.has(to))
+        this.receipts.set(to, WRONG_KEY.test(code) ? "the seed's first secret was refused" : connectFault(error));
       if (code === "ECONNREFUSED") this.events.onRefused(to);
       if (WRONG_KEY.test(code)) this.warnings.warn(to, code);
     });
@@ -177,17 +238,36 @@ export class Transport {
       frameMs: 300_000,
       warnings: this.warnings,
       onFrame: (body, done) => {
-        // Copy the bytes, because the protocol keeps parts of the message and they must not change (K12).
-        if (from !== undefined) this.events.onMessage(from, decode(meshMessageCodec, new Uint8Array(body)));
+        if (from === undefined) from = this.introduce(incoming, body);
         else {
-          const { version, address } = decode(helloCodec, body);
-          demand(version === VERSION, `it has version ${version} of the mesh's protocol, not ${VERSION}`);
-          from = address;
+          // Copy the bytes, because the protocol keeps parts of the message and they must not change (K12).
+          const message = decode(meshMessageCodec, new Uint8Array(body));
+          if (message.type === "hello") connection.send(this.receiptFor(from));
+          this.events.onMessage(from, message);
         }
         done();
       },
+      onClose: () => this.receipts.delete(from ?? ""),
     });
     incoming.onDrain = () => connection.destroy();
+  }
+
+  /** Handles the first message of a connection, and returns the sender's address. */
+  private introduce({ socket }: Incoming, body: Uint8Array): NodeId {
+    const { version, address } = decode(introductionCodec, body);
+    demand(version === VERSION, `it has version ${version} of the mesh's protocol, not ${VERSION}`);
+    this.learn(unmapped(socket.localAddress));
+    // A member that connects over loopback teaches us nothing, but will pass our address on.
+    if (address !== this.address) this.isProvisional = false;
+    return address;
+  }
+
+  private receiptFor(from: NodeId): Uint8Array {
+    let receipt = this.receipts.get(from) ?? "no answer";
+    if (from === this.address) receipt = "the seed has that address itself";
+    else if (this.dataLinks.get(from)?.isOpen === true) receipt = "it reaches another member there";
+    this.receipts.set(from, receipt);
+    return Buffer.from(`${receipt}\n`);
   }
 
   private warn(address: string, reason: string): void {
