@@ -8,11 +8,13 @@ import type { NodeId } from "@quorate/kernel";
 import type { Ctx } from "./vocabulary.ts";
 
 /** Clocks that differ by more than this are far apart. */
-const TOLERANCE_MS = 1000;
+export const CLOCK_TOLERANCE_MS = 1000;
 /** The decision rests on this many other members, or on all in a smaller mesh. */
 const WITNESSES = 3;
 
 export class ClockCheck {
+  /** Whether any of the last witnesses had a clock far from ours, so that times of day cannot be compared. */
+  hasSkew = false;
   /**
    * For the members that have answered most recently, by how much our clock is at least ahead of theirs. It is negative
    * if ours is behind, and 0 if the round trip explains the difference.
@@ -29,14 +31,15 @@ export class ClockCheck {
     offsets.delete(from);
     offsets.set(from, Math.max(0, askedMs - theirsMs) + Math.min(0, nowMs - theirsMs));
     if (offsets.size > WITNESSES) offsets.delete([...offsets.keys()][0]!);
+    this.hasSkew = [...offsets.values()].some((ms) => Math.abs(ms) > CLOCK_TOLERANCE_MS);
     if (offsets.size < Math.min(WITNESSES, others)) return;
     const sorted = [...offsets.values()].toSorted((a, b) => a - b);
     const [low, high] = [sorted[(sorted.length - 1) >> 1]!, sorted[sorted.length >> 1]!];
     const aheadMs = Math.max(0, low) + Math.min(0, high);
-    const isFar = Math.abs(aheadMs) > TOLERANCE_MS;
+    const isFar = Math.abs(aheadMs) > CLOCK_TOLERANCE_MS;
     if (isFar && !this.isReported) ctx.outputEagerly({ type: "clock", aheadMs });
     // A clock that wavers around the tolerance is reported only once.
-    this.isReported = isFar || (this.isReported && Math.abs(aheadMs) > TOLERANCE_MS / 2);
+    this.isReported = isFar || (this.isReported && Math.abs(aheadMs) > CLOCK_TOLERANCE_MS / 2);
   }
 
   onLeave(address: NodeId): void {

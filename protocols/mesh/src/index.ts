@@ -10,6 +10,7 @@ export {
   NEVER,
   typeOf,
 } from "./change.ts";
+export { CLOCK_TOLERANCE_MS } from "./clock-check.ts";
 export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
 export { Confirmations } from "./confirmations.ts";
 export { type Generation, isPruned } from "./generation.ts";

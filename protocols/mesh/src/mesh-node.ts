@@ -68,6 +68,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   /** The actor under which this member writes. It is also the member's name in SWIM. */
   actor: Actor = "";
   readonly replica: Replica;
+  readonly clockCheck: ClockCheck = new ClockCheck();
   private readonly config: MeshConfig;
   private readonly membership: Membership;
   private readonly broadcast: Broadcast;
@@ -79,7 +80,6 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly expiry: Expiry;
   private readonly joining: Joining;
   private readonly handover: Handover;
-  private readonly clockCheck: ClockCheck = new ClockCheck();
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   /** The time of day minus the driver's clock. */

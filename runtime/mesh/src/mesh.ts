@@ -491,6 +491,14 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   /**
+   * Whether this member has found that its clock is far from another member's.
+   * @internal
+   */
+  get hasClockSkew(): boolean {
+    return this.member.node.clockCheck.hasSkew;
+  }
+
+  /**
    * Makes `close` wait, within its timeout, until the returned function is called.
    * @internal
    */

@@ -321,6 +321,52 @@ test("a request gets the last answer of an instance that closes, and does not wa
   await third.close();
 });
 
+/** Makes calls while the time of day is 15 s earlier, so that they arrive as if a partition had delayed them. */
+function earlier(t: TestContext, work: () => void): void {
+  const wallMs = Date.now() - 15_000;
+  const clock = t.mock.method(Date, "now", () => wallMs);
+  work();
+  clock.mock.restore();
+}
+
+test("a late call affects only the sockets that were there when it was made", async (t) => {
+  const { near, far } = await twoServers(t);
+  const clients = [await connect(t, far), await connect(t, far)];
+  for (const { handshake } of far.sockets.sockets.values()) handshake.issued -= 60_000;
+  earlier(t, () => far.local.in(clients[0]!.id!).socketsJoin("room"));
+  clients.push(await connect(t, far));
+  far.local.socketsJoin(["room", "new room"]);
+  const events = clients.map((): unknown[] => []);
+  for (const [at, client] of clients.entries()) client.on("e", (text) => events[at]!.push(text));
+  earlier(t, () => {
+    near.to(["room", "new room"]).emit("e", "to the room");
+    near.emit("e", "to all");
+    near.in("room").socketsJoin("game");
+    near.to("game").emit("e", "to the game");
+    near.in("new room").disconnectSockets();
+  });
+  near.to("room").emit("e", "now");
+  await until("all have the last event", () => events.every((each) => each.includes("now")));
+  assert.deepEqual(events, [["to the room", "to all", "to the game", "now"], ["to all", "now"], ["now"]]);
+  far.local.disconnectSockets();
+  assert.equal(far.sockets.adapter.rooms.size, 0);
+});
+
+test("a new socket misses no event of an instance whose clock is behind", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  const client = await connect(t, far);
+  for (const mesh of meshes.slice(0, 2)) {
+    const skew = t.mock.getter(mesh, "hasClockSkew", () => true);
+    earlier(t, () => near.emit("e", "first"));
+    near.emit("e", "second");
+    const events: unknown[] = [];
+    client.on("e", (text) => events.push(text));
+    await until("the last event has arrived", () => events.includes("second"));
+    assert.deepEqual(events, ["first", "second"]);
+    skew.mock.restore();
+  }
+});
+
 test("applications with different keys do not see each other", async (t) => {
   const mesh = await member(t, "a");
   const [shop, blog] = [await serve(t, createAdapter(mesh, { key: "shop" })), await serve(t, createAdapter(mesh))];

@@ -6,10 +6,12 @@
 
 import { checkTimeout, QuorateError } from "@quorate/calls";
 import { checkOptionNames, type OptionNames, shownValue, unreachable } from "@quorate/kernel";
+import { CLOCK_TOLERANCE_MS } from "@quorate/mesh";
 import { packageFault } from "@quorate/service/optional-packages";
 import { type Namespace, Server, type ServerOptions, type Socket } from "socket.io";
 
 import { Mesh } from "../mesh.ts";
+import { Arrivals } from "./arrivals.ts";
 import { Channel, type Receiver, type Reply } from "./channel.ts";
 
 export interface MeshAdapterOptions {
@@ -34,6 +36,8 @@ interface Selection {
   readonly rooms: readonly Room[];
   readonly except: readonly Room[];
   readonly flags: NonNullable<BroadcastOptions["flags"]>;
+  /** The time of day at which the call was made, unless the caller knows that the clocks differ. */
+  readonly calledMs: number | undefined;
 }
 
 type Message =
@@ -47,6 +51,8 @@ type Message =
 type AckAnswer = { readonly clients: number } | { readonly ack: unknown };
 
 const OPTIONS: OptionNames<MeshAdapterOptions> = { key: true, timeoutMs: true };
+/** Socket.IO can leave sockets out only by their rooms. So a late call puts them into this room while it runs. */
+const LATECOMERS = "\0latecomers";
 
 /**
  * Socket.IO's in-memory adapter, which is a new server's default. It is taken from there because applications do not
@@ -94,12 +100,20 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   readonly channel: Channel<Message>;
   private readonly namespace: Namespace;
   private readonly timeoutMs: number;
+  private readonly arrivals = new Arrivals();
+  /**
+   * While a late call runs, the time at which it was made. A late `socketsJoin` counts from then, so that the sockets get
+   * the events that followed it.
+   */
+  private lateCallMs: number | undefined;
 
   constructor(namespace: Namespace, channel: Channel<Message>, timeoutMs: number) {
     super(namespace);
     this.namespace = namespace;
     this.timeoutMs = timeoutMs;
     this.channel = channel;
+    this.on("join-room", (room: Room, id: string) => this.arrivals.onJoin(id, room, this.lateCallMs ?? Date.now()));
+    this.on("leave-room", (room: Room, id: string) => this.arrivals.onLeave(id, room));
   }
 
   override close(): void {
@@ -113,7 +127,7 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
 
   override broadcast(packet: object, options: BroadcastOptions): void {
     if (!isLocal(options))
-      this.channel.send(this.namespace.name, { type: "broadcast", to: selectionOf(options), packet }, true);
+      this.channel.send(this.namespace.name, { type: "broadcast", to: this.selectionOf(options), packet }, true);
     super.broadcast(packet, options);
   }
 
@@ -131,7 +145,7 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     // Socket.IO waits for a count from each of `serverCount` instances, even if the broadcast is local.
     if (isLocal(options)) for (const _ of this.channel.others) onCount(0);
     else {
-      const message = { type: "broadcastWithAck", to: selectionOf(options), packet } as const;
+      const message = { type: "broadcastWithAck", to: this.selectionOf(options), packet } as const;
       const answers = { onAnswer, onAbsent: () => onCount(0) };
       this.channel.ask(this.namespace.name, message, options.flags?.timeout ?? 0, answers, true);
     }
@@ -139,25 +153,27 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "join", to: selectionOf(options), rooms });
+    if (!isLocal(options))
+      this.channel.send(this.namespace.name, { type: "join", to: this.selectionOf(options), rooms });
     super.addSockets(options, rooms);
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
+    if (!isLocal(options))
+      this.channel.send(this.namespace.name, { type: "leave", to: this.selectionOf(options), rooms });
     super.delSockets(options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
     if (!isLocal(options))
-      this.channel.send(this.namespace.name, { type: "disconnect", to: selectionOf(options), close });
+      this.channel.send(this.namespace.name, { type: "disconnect", to: this.selectionOf(options), close });
     super.disconnectSockets(options, close);
   }
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
     const own: Promise<unknown[]> = super.fetchSockets(options);
     if (isLocal(options)) return own;
-    const message = { type: "fetch", to: selectionOf(options) } as const;
+    const message = { type: "fetch", to: this.selectionOf(options) } as const;
     const others = await this.collect(message, options.flags?.timeout ?? this.timeoutMs);
     return (await own).concat(...others);
   }
@@ -190,7 +206,37 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     });
   }
 
+  private selectionOf({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
+    const calledMs = this.channel.mesh.hasClockSkew ? undefined : Date.now();
+    return { rooms: [...rooms], except: [...except], flags, calledMs };
+  }
+
+  /** Carries out another instance's call. If it is late, it affects only the sockets that were there when it was made. */
   onMessage(message: Message, reply: Reply): Promise<void> | void {
+    if (!("to" in message)) return this.execute(message, reply);
+    const { rooms, except, calledMs = Infinity } = message.to;
+    // In doubt a socket gets the event, because a wrong clock must not make it miss one.
+    const latestMs = calledMs + CLOCK_TOLERANCE_MS;
+    if (latestMs >= Date.now() || this.channel.mesh.hasClockSkew) return this.execute(message, reply);
+    this.rooms.set(LATECOMERS, new Set(this.arrivedAfter(latestMs, rooms)));
+    this.lateCallMs = calledMs;
+    try {
+      return this.execute({ ...message, to: { ...message.to, except: [...except, LATECOMERS] } }, reply);
+    } finally {
+      this.lateCallMs = undefined;
+      this.rooms.delete(LATECOMERS);
+    }
+  }
+
+  /** Returns the ids of the sockets that came into these rooms after `wallMs`. No rooms stand for the whole namespace. */
+  private arrivedAfter(wallMs: number, rooms: readonly Room[]): readonly string[] {
+    const { sockets } = this.namespace;
+    if (rooms.length === 0) return [...sockets.keys()].filter((id) => sockets.get(id)!.handshake.issued > wallMs);
+    const ids = rooms.flatMap((room) => [...(this.rooms.get(room) ?? [])]);
+    return ids.filter((id) => !this.arrivals.wasIn(id, rooms, wallMs));
+  }
+
+  private execute(message: Message, reply: Reply): Promise<void> | void {
     switch (message.type) {
       case "broadcast":
         return super.broadcast(message.packet, optionsOf(message.to));
@@ -218,10 +264,6 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
 
 function isLocal({ flags }: BroadcastOptions): boolean {
   return flags?.local === true;
-}
-
-function selectionOf({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
-  return { rooms: [...rooms], except: [...except], flags };
 }
 
 function optionsOf({ rooms, except, flags }: Selection): BroadcastOptions {

@@ -61,7 +61,7 @@ interface Request extends Answers {
 const GOSSIP_MS = 5000;
 
 export class Channel<Message> {
-  private readonly mesh: Mesh;
+  readonly mesh: Mesh;
   private readonly topic: string;
   /** The open servers, each with its member's address as its value. */
   private readonly servers: MeshPresence;
