@@ -246,19 +246,22 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
     this.seen.set(id, { hops, payload });
     this.kept.add(id);
     this.bytesKept += payload.length;
-    for (const oldest of this.kept) {
-      if (this.bytesKept <= this.config.keptBytes) break;
+    // Free a thirty-second of a full buffer at once. A search for a map's oldest entry has to step over the deleted
+    // ones, so one search for each message would be slow.
+    const { keptBytes, seenMax } = this.config;
+    for (const oldest of this.bytesKept > keptBytes ? this.kept : []) {
+      if (this.bytesKept <= keptBytes - Math.floor(keptBytes / 32)) break;
       const entry = this.seen.get(oldest);
       invariant(entry?.payload !== undefined, "a stored payload has an id");
       this.seen.set(oldest, { hops: entry.hops, payload: undefined });
       this.kept.delete(oldest);
       this.bytesKept -= entry.payload.length;
     }
-    if (this.seen.size <= this.config.seenMax) return;
+    if (this.seen.size <= seenMax) return;
     for (const [oldest, entry] of this.seen) {
       if (this.kept.delete(oldest)) this.bytesKept -= entry.payload?.length ?? 0;
       this.seen.delete(oldest);
-      break;
+      if (this.seen.size <= seenMax - Math.floor(seenMax / 32)) break;
     }
   }
 
