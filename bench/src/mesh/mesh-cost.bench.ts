@@ -25,7 +25,7 @@ import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 import { percentile, report } from "../report.ts";
-import type { Commands } from "./mesh-member.ts";
+import type { Commands, Filling } from "./mesh-member.ts";
 
 const { values: flags } = parseArgs({
   strict: false,
@@ -62,7 +62,7 @@ class Member {
 }
 
 /** Returns by how many bytes the keys raise Redis's `used_memory`. */
-async function redisBytes(type: "counters" | "registers"): Promise<number> {
+async function redisBytes(type: Filling): Promise<number> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "redis-"));
   const socket = path.join(directory, "socket");
   const server = new Program(peerFile("redis", "env/bin/redis-server"), [
@@ -78,7 +78,12 @@ async function redisBytes(type: "counters" | "registers"): Promise<number> {
     execFileSync(peerFile("redis", "env/bin/redis-cli"), ["-s", socket, ...args], { input, encoding: "utf8" });
   const used = (): number => Number(/used_memory:(\d+)/.exec(cli(["info", "memory"]))![1]);
   const before = used();
-  const command = (i: number): string => (type === "counters" ? `INCR key:${i}\r\n` : `SET key:${i} ${VALUE}\r\n`);
+  const command = (i: number): string =>
+    ({
+      counters: `INCR key:${i}\r\n`,
+      "expiring counters": `INCR key:${i}\r\nEXPIRE key:${i} 3600\r\n`,
+      registers: `SET key:${i} ${VALUE}\r\n`,
+    })[type];
   cli(["--pipe"], Array.from({ length: KEYS }, (_, i) => command(i)).join(""));
   const bytes = used() - before;
   await server.killed();
@@ -87,7 +92,7 @@ async function redisBytes(type: "counters" | "registers"): Promise<number> {
 }
 
 /** Fills a mesh of two members and adds a third. Returns the growth of the member that grew most, with its buffers. */
-async function meshMemory(module: string, type: "counters" | "registers"): Promise<{ bytes: number; pauseMs: number }> {
+async function meshMemory(module: string, type: Filling): Promise<{ bytes: number; pauseMs: number }> {
   const [writer, reader, late] = [new Member(module), new Member(module), new Member(module)];
   const { address } = await writer.call("join", []);
   await reader.call("join", [address]);
@@ -123,7 +128,7 @@ async function incrementCost(module: string): Promise<{ cpuMs: number; latencies
 if (flags.only !== "cpu") {
   installPeer("redis");
   const rows = [];
-  for (const type of ["counters", "registers"] as const) {
+  for (const type of ["counters", "expiring counters", "registers"] as const) {
     const redis = await redisBytes(type);
     for (const [mesh, module] of modules) {
       const { bytes, pauseMs } = await meshMemory(module, type);
@@ -138,7 +143,7 @@ if (flags.only !== "cpu") {
       });
     }
   }
-  report(`Memory of a member with ${KEYS} keys (target: at most 3 times Redis's)`, rows);
+  report(`Memory of a member with ${KEYS} keys`, rows);
 }
 
 if (flags.only !== "memory") {
@@ -152,5 +157,5 @@ if (flags.only !== "memory") {
     "median latency, ms": percentile(latenciesMs, 0.5),
     "p99 latency, ms": percentile(latenciesMs, 0.99),
   }));
-  report(`One increment among ${MEMBERS} members (target: 0.2 of commit be0925d1)`, rows);
+  report(`One increment among ${MEMBERS} members`, rows);
 }

@@ -10,10 +10,12 @@ import type * as MeshModule from "quorate/mesh";
 const { Mesh } = (await import(process.argv[2]!)) as typeof MeshModule;
 let mesh: MeshModule.Mesh;
 
+export type Filling = "counters" | "expiring counters" | "registers";
+
 export interface Commands {
   /** Returns the member's address, and the longest pause of its event loop during the join. */
   join(seeds: string[]): Promise<{ address: string; pauseMs: number }>;
-  fill(type: "counters" | "registers", count: number, value: string): Promise<void>;
+  fill(type: Filling, count: number, value: string): Promise<void>;
   /** Increments a counter ten times a second. Returns the processor time that the process has used meanwhile, in ms. */
   write(count: number): Promise<number>;
   /** Writes the time of day to a register, from which members that `listen` see how long a write takes to arrive. */
@@ -39,6 +41,7 @@ const commands: Commands = {
   async fill(type, count, value) {
     for (let i = 0; i < count; i++) {
       if (type === "counters") mesh.counter(`key:${i}`).increment();
+      else if (type === "expiring counters") mesh.counter(`key:${i}`).increment(1, { ttlMs: 3_600_000 });
       else mesh.register(`key:${i}`).set(value);
       if (i % 500 === 0) await setImmediate();
     }

@@ -2,9 +2,10 @@
  * Measures the processor time and the delay of a delivered message, in the mesh and with Redis.
  *
  * All members or clients run in this process, over real connections, and every one subscribes and publishes messages of
- * 100 bytes at a steady rate. Redis's cost includes its server and its `ioredis` clients, without TLS. Each figure is the
+ * 100 bytes at a steady rate. Redis's cost includes its server and its `ioredis` clients, without TLS. The delays
+ * leave out what a member delivers to itself, because the mesh needs no network for that. Each figure is the
  * median of five rounds, in which the two take turns. `--rates 5,200` chooses how many messages each member publishes in a
- * second, and `--quick` runs one short round.
+ * second, `--members 3,12` the sizes, and `--quick` runs one short round.
  *
  *     npm run bench -w bench -- mesh-messages
  */
@@ -23,16 +24,21 @@ import { closeAll, cpuMsOf, meshOf } from "./local-mesh.ts";
 
 const { values: flags } = parseArgs({
   strict: false,
-  options: { rates: { type: "string" }, quick: { type: "boolean" } },
+  options: { members: { type: "string" }, rates: { type: "string" }, quick: { type: "boolean" } },
 });
 const RATES = String(flags.rates ?? (flags.quick ? "200" : "5,40,200,500"))
   .split(",")
   .map(Number);
+const SIZES = String(flags.members ?? "3,12")
+  .split(",")
+  .map(Number);
 const [ROUNDS, ROUND_MS] = flags.quick ? [1, 300] : [5, 3000];
-const PADDING = "x".repeat(65);
+const PADDING = "x".repeat(56);
 
 interface Message {
   readonly sentMs: number;
+  /** The index of the publisher. */
+  readonly from: number;
 }
 
 interface Bus {
@@ -52,12 +58,17 @@ interface RedisClient {
 }
 
 let delaysMs: number[] = [];
-const onMessage = ({ sentMs }: Message): void => void delaysMs.push(performance.now() - sentMs);
+let delivered = 0;
+
+function onMessage(to: number, { from, sentMs }: Message): void {
+  delivered++;
+  if (to !== from) delaysMs.push(performance.now() - sentMs);
+}
 
 async function meshBus(size: number): Promise<Bus> {
   const members = await meshOf(size);
   // The cast is safe because only the publishers below use this topic.
-  for (const mesh of members) mesh.subscribe("news", (message) => onMessage(message as Message));
+  for (const [at, mesh] of members.entries()) mesh.subscribe("news", (message) => onMessage(at, message as Message));
   const publishers = members.map((mesh) => (message: Message) => mesh.publish("news", message));
   return { publishers, serverMs: () => Promise.resolve(0), close: () => closeAll(members) };
 }
@@ -70,8 +81,8 @@ async function redisBus(size: number): Promise<Bus> {
     options: object,
   ) => RedisClient;
   const clients = Array.from({ length: 2 * size }, () => new Redis({ host }));
-  for (const client of clients.slice(size)) {
-    client.on("message", (_channel, text) => onMessage(JSON.parse(text) as Message));
+  for (const [at, client] of clients.slice(size).entries()) {
+    client.on("message", (_channel, text) => onMessage(at, JSON.parse(text) as Message));
     await client.subscribe("news");
   }
   return {
@@ -90,26 +101,26 @@ async function redisBus(size: number): Promise<Bus> {
 async function round(bus: Bus, rate: number): Promise<{ us: number; medianMs: number; p99Ms: number }> {
   const { publishers } = bus;
   const total = Math.ceil((ROUND_MS / 1000) * rate) * publishers.length;
-  delaysMs = [];
+  [delaysMs, delivered] = [[], 0];
   const serverMs = await bus.serverMs();
   const ownMs = await cpuMsOf(async () => {
     const startMs = performance.now();
     for (let i = 0; i < total; i++) {
       const waitMs = startMs + (i * ROUND_MS) / total - performance.now();
       if (waitMs > 0) await setTimeout(waitMs);
-      const message = { sentMs: performance.now(), padding: PADDING };
-      publishers[i % publishers.length]!(message);
+      const message = { sentMs: performance.now(), from: i % publishers.length, padding: PADDING };
+      publishers[message.from]!(message);
     }
-    await until("all messages are delivered", () => delaysMs.length === total * publishers.length);
+    await until("all messages are delivered", () => delivered === total * publishers.length);
   });
-  const us = (1000 * (ownMs + (await bus.serverMs()) - serverMs)) / delaysMs.length;
+  const us = (1000 * (ownMs + (await bus.serverMs()) - serverMs)) / delivered;
   const sorted = Float64Array.from(delaysMs);
   return { us, medianMs: percentile(sorted, 0.5), p99Ms: percentile(sorted, 0.99) };
 }
 
 for (const peer of ["redis", "redis-adapter"]) installPeer(peer);
 const rows = [];
-for (const size of [3, 12]) {
+for (const size of SIZES) {
   const buses = [await meshBus(size), await redisBus(size)];
   // These rounds warm the compiler up.
   for (const bus of buses) await round(bus, 200);
@@ -121,17 +132,25 @@ for (const size of [3, 12]) {
         Float64Array.from(results[at]!, (result) => result[field]),
         0.5,
       );
-    const delays = (at: number): string => `${median(at, "medianMs").toFixed(1)} / ${median(at, "p99Ms").toFixed(1)}`;
+    /** The median and the range of the rounds' ratios. */
+    const ratio = (field: "us" | "medianMs"): string => {
+      const ratios = Float64Array.from(results[0]!, (result, i) => result[field] / results[1]![i]![field]);
+      const [middle, least, most] = [0.5, 0, 1].map((share) => percentile(ratios, share).toFixed(2));
+      return `${middle} (${least} to ${most})`;
+    };
     rows.push({
       members: size,
       "messages/s of each": rate,
       µs: Math.round(median(0, "us")),
       "Redis µs": Math.round(median(1, "us")),
-      ratio: (median(0, "us") / median(1, "us")).toFixed(2),
-      "median / p99 delay, ms": delays(0),
-      "with Redis": delays(1),
+      "processor ratio": ratio("us"),
+      "delay ms": median(0, "medianMs").toFixed(2),
+      "Redis delay ms": median(1, "medianMs").toFixed(2),
+      "delay ratio": ratio("medianMs"),
+      "p99 ms": median(0, "p99Ms").toFixed(1),
+      "Redis p99 ms": median(1, "p99Ms").toFixed(1),
     });
   }
   for (const bus of buses) await bus.close();
 }
-report("One delivered message (target under sustained load: 0.7 of Redis with 3 members, 1.0 with 12)", rows);
+report("One delivered message", rows);

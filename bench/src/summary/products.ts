@@ -132,6 +132,7 @@ function mesh(): readonly Comparison[] {
   const sizes = (type: string) => ({ ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) });
   return [
     { what: "memory for 100,000 counters", ...sizes("counters") },
+    { what: "memory for 100,000 counters with a TTL", ...sizes("expiring counters") },
     { what: "memory for 100,000 registers", ...sizes("registers") },
   ];
 }
