@@ -10,6 +10,7 @@ import { Deployment, started } from "./deployment.fixture.ts";
 import { Handover } from "./handover.ts";
 import { Joining } from "./joining.ts";
 import type { MeshParts } from "./mesh-node.ts";
+import type { MeshMessage } from "./vocabulary.ts";
 
 const USERS = collectionOf("set", "users");
 
@@ -343,31 +344,48 @@ for (const [invariant, parts] of [
   });
 }
 
-test("after a break under heavy writing, a member receives the state once and then stays current", () => {
-  const mesh = new Deployment(["a", "b"], 1, [15, 15]);
-  mesh.join("a", "b");
-  add(mesh, "a", "other", 250, "x".repeat(20_000));
-  mesh.simulation.runFor(5000);
-  let states = 0;
-  mesh.onSent = (_from, _to, message) => void (states += Number(message.type === "piece" && message.offset === 0));
-  /** Overwrites 50 elements with 1 MB a second. Returns by how many writes b was behind at most. */
-  const write = (seconds: number): number => {
-    let most = 0;
-    for (let i = 0; i < 50 * seconds; i++) {
-      add(mesh, "a", `hot ${i % 50}`, 1, "x".repeat(20_000));
-      mesh.simulation.runFor(20);
-      const { actor, replica } = mesh.at("a");
-      most = Math.max(most, replica.counterOf(actor) - mesh.at("b").replica.counterOf(actor));
-    }
-    return most;
+/** Lets a member read all data `lagMs` late, as one does that has a long queue on its connections. */
+function readLate(mesh: Deployment, node: NodeId, lagMs: number): void {
+  const member = mesh.at(node);
+  const onMessage = member.onMessage.bind(member);
+  const queue: { from: NodeId; message: MeshMessage; dueAt: number }[] = [];
+  member.onMessage = (ctx, from, message) => {
+    if (message.type === "swim") onMessage(ctx, from, message);
+    else queue.push({ from, message, dueAt: ctx.now + lagMs });
+    for (; queue[0] !== undefined && queue[0].dueAt <= ctx.now; queue.shift())
+      onMessage(ctx, queue[0].from, queue[0].message);
   };
-  mesh.simulation.partition(["b"]);
-  write(3);
-  mesh.simulation.heal();
-  write(3);
-  assert.ok(write(10) <= 4);
-  assert.equal(states, 1);
-});
+}
+
+for (const lagSeconds of [0, 3, 12]) {
+  test(`after a break under heavy writing, a member that reads ${lagSeconds} s late gets the state once, and keeps up`, () => {
+    const mesh = new Deployment(["a", "b"], 1, [15, 15]);
+    mesh.join("a", "b");
+    add(mesh, "a", "other", 250, "x".repeat(20_000));
+    mesh.simulation.runFor(5000);
+    readLate(mesh, "b", 1000 * lagSeconds);
+    const states = new Set<number>();
+    mesh.onSent = (_from, _to, message) => void (message.type === "piece" && states.add(message.nonce));
+    /** Overwrites 50 elements with 1 MB a second. Returns by how many writes b was behind at most. */
+    const write = (seconds: number): number => {
+      let most = 0;
+      for (let i = 0; i < 50 * seconds; i++) {
+        add(mesh, "a", `hot ${i % 50}`, 1, "x".repeat(20_000));
+        mesh.simulation.runFor(19);
+        const { actor, replica } = mesh.at("a");
+        most = Math.max(most, replica.counterOf(actor) - mesh.at("b").replica.counterOf(actor));
+      }
+      return most;
+    };
+    mesh.simulation.partition(["b"]);
+    write(3);
+    mesh.simulation.heal();
+    // The member reads its queue four times: to find the gap, for the offer, for the first piece, and for the rest.
+    write(3 + 4 * lagSeconds);
+    assert.ok(write(10 + lagSeconds) <= 4 + 50 * lagSeconds);
+    assert.equal(states.size, 1);
+  });
+}
 
 test("only the member whose clock is far from the others' reports it, and only once", () => {
   const mesh = new Deployment(named(5));

@@ -142,16 +142,6 @@ for (const [size, hops] of [
   });
 }
 
-test("the writes and the messages of one turn travel in one batch each", () => {
-  const mesh = started("a", "b");
-  for (let i = 0; i < 100; i++) {
-    mesh.request("a", { type: "increment", collection: VISITS + i, amount: 1 });
-    mesh.request("a", { type: "publish", topic: "news", data: "1" });
-  }
-  mesh.simulation.runFor(21);
-  assert.deepEqual([mesh.sent.get("written"), mesh.sent.get("published"), mesh.received.get("b")!.length], [1, 1, 100]);
-});
-
 test("the broadcast tree settles while all members write over a slow network", () => {
   const nodes = Array.from({ length: 24 }, (_, i) => `n${i}`);
   const mesh = new Deployment(nodes, 1, [250, 250]);

@@ -11,7 +11,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { member, mockName, Warnings } from "./mesh.fixture.ts";
+import { dropMessages, member, mockName, Warnings } from "./mesh.fixture.ts";
 import type { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
 
@@ -66,6 +66,14 @@ test("a member whose seed leads only to itself says that it is alone", async (t)
   await member(t, "a", { ...options, logger });
   const message = await logger.of("alone");
   assert.ok(message.includes(`${host}:7946 (this member itself)`), message);
+});
+
+test("a seed that falls silent after the first greeting does not make a join reject", async (t) => {
+  const [seed, logger] = [await member(t, "seed"), new Warnings()];
+  let greetings = 0;
+  dropMessages(t, ({ type }, from) => from === seed.address || (type === "hello" && greetings++ > 0));
+  await member(t, "a", { seeds: [seed.address], logger });
+  assert.match(await logger.of("unreachable"), /no answer in time/);
 });
 
 const [OLD, NEXT] = ["the secret until now", "the secret from now on"];

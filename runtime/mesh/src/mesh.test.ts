@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { test } from "node:test";
 
-import { parseAddress } from "@quorate/net";
+import { type Address, ListenError, parseAddress, Port } from "@quorate/net";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
@@ -83,6 +83,7 @@ test("a member whose clock is far from the others' warns", async (t) => {
   const b = await member(t, "b", { seeds: [a.address], logger });
   await b["member"].request({ type: "clock", wallMs: Date.now() + 3_600_000 });
   assert.match(await logger.of("clock"), /clock is 3[56]\d\d\.\d s ahead of the other members/);
+  assert.ok(b.hasClockSkew);
 });
 
 test("the presence of a crashed member leaves no names behind", async (t) => {
@@ -102,7 +103,8 @@ test("tracking, listing and news of members read none of a crashed member's pres
   const a = await member(t, "a", { pruneAfterMs: 600_000 });
   for (let i = 0; i < 100; i++) a.presence("online").track(`gone ${i}`, {});
   const b = await member(t, "b", { seeds: [a.address], pruneAfterMs: 600_000 });
-  const table = b["member"].node.replica.store["table"];
+  const table: Record<"get" | "keys" | "forEach", (...args: unknown[]) => unknown> =
+    b["member"].node.replica.store["table"];
   const get = t.mock.method(table, "get").mock;
   const [keys, forEach] = [t.mock.method(table, "keys").mock, t.mock.method(table, "forEach").mock];
   await a["member"].stop();
@@ -172,6 +174,24 @@ test("the later of two concurrent values comes first, and all members break a ti
     );
 });
 
+test("the writes and the messages of one turn leave at its end, in one batch each", async (t) => {
+  const a = await member(t, "a");
+  await member(t, "b", { seeds: [a.address] });
+  const sent: string[] = [];
+  dropMessages(t, ({ type }) => {
+    if (type === "written" || type === "published") sent.push(type);
+    return false;
+  });
+  for (let turn = 0; turn < 100; turn++) {
+    for (const name of ["x", "y"]) {
+      a.counter(name).increment();
+      a.publish("news", name);
+    }
+    await new Promise(setImmediate);
+    assert.deepEqual(sent.splice(0), ["written", "published"]);
+  }
+});
+
 test("a listener reads its own writes", async (t) => {
   const a = await member(t, "a");
   a.counter("first").increment();
@@ -233,6 +253,16 @@ test("a seed that has failed causes a warning, although another one has answered
   await gone.close();
   await member(t, "b", { seeds: [gone.address, a.address], logger });
   assert.ok((await logger.of("unreachable")).startsWith(`some seeds have not answered (${gone.address}: unreachable)`));
+});
+
+test("a member listens on IPv4 alone if the machine has no IPv6", async (t) => {
+  const listen = Reflect.get(Port.prototype, "listen");
+  const { mock } = t.mock.method(Port.prototype, "listen", async function (this: Port, address: Address) {
+    if (address.host === "::") throw new ListenError(address, new Error("address family not supported"));
+    return listen.call(this, { host: "127.0.0.1", port: 0 });
+  });
+  await member(t, "a", { listen: undefined, secret: "a secret of the mesh" });
+  assert.deepEqual(mock.calls[1]!.arguments, [{ host: "0.0.0.0", port: 7946 }]);
 });
 
 test("values are not readable on the wire", async (t) => {
