@@ -130,7 +130,11 @@ function transactions(): readonly Comparison[] {
 function mesh(): readonly Comparison[] {
   const cell = runBenchmark(["mesh-cost", "--only", "memory"]);
   const sizes = (type: string) => ({ ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) });
+  const message = runBenchmark(["mesh-messages", "--members", "3", "--rates", "200"]);
+  const delays = { ours: message("delay ms", {}), theirs: message("Redis delay ms", {}) };
   return [
+    { what: "delay of a message, 3 members", unit: "ms", better: "lower", ...delays },
+    { what: "CPU time of a message, 3 members", ...CPU_TIME, ours: message("µs", {}), theirs: message("Redis µs", {}) },
     { what: "memory for 100,000 counters", ...sizes("counters") },
     { what: "memory for 100,000 counters with a TTL", ...sizes("expiring counters") },
     { what: "memory for 100,000 registers", ...sizes("registers") },
