@@ -25,7 +25,7 @@ import { type NodeId, type Process, type RequestId, unreachable } from "@quorate
 
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcast } from "./broadcast.ts";
-import type { Change, Collection, Write } from "./change.ts";
+import type { Change, Write } from "./change.ts";
 import { ClockCheck } from "./clock-check.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Expiry } from "./expiry.ts";
@@ -399,13 +399,14 @@ export class MeshNode implements Process<MeshVocabulary> {
   /** The presence entries of this member. */
   private tracked(): readonly Write[] {
     const { store } = this.replica;
-    const own = (collection: Collection, key: string): readonly Write[] =>
-      store
-        .at(collection, key)
-        .flatMap((entry) => (entry.dot.actor === this.actor ? { ...entry, collection, key } : []));
-    return [...store.trackedBy(this.actor)].flatMap(([collection, keys]) =>
-      [...keys].flatMap((key) => own(collection, key)),
-    );
+    const writes: Write[] = [];
+    for (const [collection, keys] of store.trackedBy(this.actor)) {
+      for (const key of keys) {
+        const { value, expiresMs } = store.at(collection, key).find(({ dot }) => dot.actor === this.actor)!;
+        writes.push({ collection, key, value, expiresMs });
+      }
+    }
+    return writes;
   }
 
   private flush(ctx: Ctx): void {

@@ -41,7 +41,7 @@ for (const send of [sendChanges, sendState]) {
   test(`each actor's presence keys follow its own writes and others' deletes (${send.name})`, () => {
     const [a, b, collection] = [new Replica(10_000), new Replica(10_000), collectionOf("presence", "room")];
     const tracked = () =>
-      ["1-a", "1-b"].map((actor) => [...b.store.trackedBy(actor).values()].map((keys) => [...keys]));
+      ["1-a", "1-b"].map((actor) => [...b.store.trackedBy(actor).values()].map((keys) => Array.from(keys)));
     for (const key of ["ada", "bob"]) a.write("1-a", { collection, key, value: "1" });
     b.write("1-b", { collection, key: "ada", value: "1", expiresMs: 5 });
     send(a, b);

@@ -348,10 +348,11 @@ export class MeshPresence<T = Json> {
   /** All entries, sorted by key. A key that several members track appears once for each of them. */
   get list(): Tracked<T>[] {
     const { store, member, collection } = this.place;
-    const keys = [...member.node.members.keys()].flatMap((actor) => [
-      ...(store.trackedBy(actor).get(collection) ?? []),
-    ]);
-    return [...new Set(keys)].toSorted().flatMap((key) => this.get(key));
+    const keys = new Set<string>();
+    for (const actor of member.node.members.keys()) {
+      for (const key of store.trackedBy(actor).get(collection) ?? []) keys.add(key);
+    }
+    return [...keys].toSorted().flatMap((key) => this.get(key));
   }
 
   /**

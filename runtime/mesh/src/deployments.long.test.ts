@@ -76,6 +76,27 @@ test("a seed that falls silent after the first greeting does not make a join rej
   assert.match(await logger.of("unreachable"), /no answer in time/);
 });
 
+test("a member joins at the address of a rebooted machine, to which the seed still has dead connections", async (t) => {
+  // This proxy hides the end of a connection from the seed, and swallows whatever the seed sends afterwards.
+  const host = ownAddress();
+  const proxy = createServer((from) => {
+    const to = connect(7946, host).on("close", () => from.unpipe().resume());
+    for (const socket of [from, to]) socket.on("error", () => to.destroy());
+    from.pipe(to).pipe(from, { end: false });
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  atEnd(t, () => void proxy.close());
+  const seed = await member(t, "seed");
+  seed.counter("visits").increment();
+  const options = {
+    listen: host,
+    advertise: `127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    seeds: [seed.address],
+  };
+  await (await member(t, "before", options))["member"].stop();
+  assert.equal((await member(t, "after", options)).counter("visits").value, 1);
+});
+
 const [OLD, NEXT] = ["the secret until now", "the secret from now on"];
 
 test("three rolling restarts change the secret, and the old one is then refused", async (t) => {

@@ -78,14 +78,17 @@ const UNSENT_BYTES = 32 << 20;
  * it may merely have frozen.
  */
 const RECEIPTS = 5;
+/** A seed replaces its older connections to a joining member when that one repeats its greeting for the second time. */
+const REDIAL_GREETINGS = 3;
 
 interface Link {
   readonly socket: TLSSocket;
   /**
-   * Messages waiting to be written: those from this turn of the event loop, or all of them until the TLS handshake has
-   * finished.
+   * Messages waiting to be written: those from this turn of the event loop, or all of them until the TLS handshake or
+   * the previous write has finished.
    */
   readonly out: Writer;
+  readonly dialledAt: number;
   isOpen: boolean;
   /** How often receipts have arrived on this connection, and the text of the last one. */
   receipts: number;
@@ -192,7 +195,14 @@ export class Transport {
       checkServerIdentity: () => undefined,
     });
     const endLimit = attempt.limit(CONNECT_MS, () => socket.destroy());
-    const link: Link = { socket, out: new Writer(), isOpen: false, receipts: 0, receipt: "" };
+    const link: Link = {
+      socket,
+      out: new Writer(),
+      dialledAt: performance.now(),
+      isOpen: false,
+      receipts: 0,
+      receipt: "",
+    };
     links.set(to, link);
     let isIdle = false;
     socket.setNoDelay().on("data", (lines: Buffer) => {
@@ -224,6 +234,7 @@ export class Transport {
     socket.once("close", () => {
       endLimit();
       if (!link.isOpen) attempt.fail();
+      if (links.get(to) !== link) return;
       links.delete(to);
       if (!isIdle) this.events.onUnreachable(to);
     });
@@ -232,6 +243,8 @@ export class Transport {
 
   private accept(incoming: Incoming): void {
     let from: NodeId | undefined;
+    let greetings = 0;
+    const acceptedAt = performance.now();
     const connection = new FramedConnection(incoming, {
       decode: lengthPrefixed,
       frameBytes: FRAME_BYTES,
@@ -242,7 +255,10 @@ export class Transport {
         else {
           // Copy the bytes, because the protocol keeps parts of the message and they must not change (K12).
           const message = decode(meshMessageCodec, new Uint8Array(body));
-          if (message.type === "hello") connection.send(this.receiptFor(from));
+          if (message.type === "hello") {
+            connection.send(this.receiptFor(from));
+            if (++greetings === REDIAL_GREETINGS) this.dropLinks(from, acceptedAt);
+          }
           this.events.onMessage(from, message);
         }
         done();
@@ -260,6 +276,19 @@ export class Transport {
     // A member that connects over loopback teaches us nothing, but will pass our address on.
     if (address !== this.address) this.isProvisional = false;
     return address;
+  }
+
+  /**
+   * Closes the connections to an address that were dialled before a time. They may lead to a machine that has rebooted,
+   * and TCP can take longer to notice that than a join waits.
+   */
+  private dropLinks(to: NodeId, before: number): void {
+    for (const links of [this.dataLinks, this.urgentLinks]) {
+      const link = links.get(to);
+      if (link === undefined || link.dialledAt >= before) continue;
+      links.delete(to);
+      link.socket.destroy();
+    }
   }
 
   private receiptFor(from: NodeId): Uint8Array {
@@ -291,6 +320,9 @@ function frame<M>(out: Writer, codec: Codec<M>, message: M): void {
   endFrame(out, start);
 }
 
-function flush({ socket, out }: Link): void {
-  if (socket.writable) socket.write(out.detach(new Uint8Array(256)));
+/** Writes the waiting messages. While the link is busy they stay in one buffer, which takes less memory than many. */
+function flush(link: Link): void {
+  const { socket, out } = link;
+  if (out.length === 0 || !socket.writable || socket.writableLength > 0) return;
+  socket.write(out.detach(new Uint8Array(256)), () => flush(link));
 }
