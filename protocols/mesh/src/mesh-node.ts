@@ -402,7 +402,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     const writes: Write[] = [];
     for (const [collection, keys] of store.trackedBy(this.actor)) {
       for (const key of keys) {
-        const { value, expiresMs } = store.at(collection, key).find(({ dot }) => dot.actor === this.actor)!;
+        const { value, expiresMs } = store.at(collection, key).findLast(({ dot }) => dot.actor === this.actor)!;
         writes.push({ collection, key, value, expiresMs });
       }
     }

@@ -80,6 +80,9 @@ export class MeshModel {
     }
     const isShared = typeOf(collection) !== "presence" || request.type === "delete";
     for (const old of live(place, this.historyOf(replica))) {
+      // A delete removes only what its replica has, and pruning has dropped this entry there. It can still be listed
+      // later, if the side of a partition that has not pruned its actor wins (mesh-R7).
+      if (typeOf(collection) === "presence" && isPruned(replica.generation, old.dot.actor)) continue;
       if (!isSame(old.dot, dot) && (isShared || old.dot.actor === dot.actor)) old.replacedBy.push(dot);
     }
     const { value, expiresMs = 0 } = request.type === "write" ? request : { value: undefined };
