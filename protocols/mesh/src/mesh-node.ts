@@ -68,6 +68,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   /** The actor under which this member writes. It is also the member's name in SWIM. */
   actor: Actor = "";
   readonly replica: Replica;
+  readonly clockCheck: ClockCheck = new ClockCheck();
   private readonly config: MeshConfig;
   private readonly membership: Membership;
   private readonly broadcast: Broadcast;
@@ -79,7 +80,6 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly expiry: Expiry;
   private readonly joining: Joining;
   private readonly handover: Handover;
-  private readonly clockCheck: ClockCheck = new ClockCheck();
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   /** The time of day minus the driver's clock. */
@@ -87,8 +87,6 @@ export class MeshNode implements Process<MeshVocabulary> {
   private tickedAt = 0;
   private savedAt = 0;
   private leaving: RequestId[] = [];
-  /** Whether a message is waiting that pacing must not hold back. */
-  private hasExpress = false;
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
     this.config = Object.freeze(config);
@@ -137,6 +135,10 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "seeds":
         this.membership.seeds = request.addresses;
         return ctx.replyEagerly(id, { type: "done" });
+      case "moved":
+        this.membership.move(ctx, this.actor);
+        this.joining.ask(ctx);
+        return ctx.replyEagerly(id, { type: "done" });
       case "clock":
         this.wallOffsetMs = request.wallMs - ctx.now;
         return ctx.replyEagerly(id, { type: "done" });
@@ -146,8 +148,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "publish":
         this.messaging.publish(request);
         return ctx.replyEagerly(id, { type: "done" });
-      case "express":
-        this.express(ctx, request);
+      case "tell":
+        this.tell(ctx, request);
         return ctx.replyEagerly(id, { type: "done" });
       case "write":
       case "increment":
@@ -163,8 +165,6 @@ export class MeshNode implements Process<MeshVocabulary> {
         this.confirmations.abandon(request.request);
         return ctx.replyEagerly(id, { type: "done" });
       case "handOver":
-        // Number the messages that pacing has held back, so that the handover covers them.
-        this.hasExpress = true;
         return this.handover.start(id);
       case "leave":
         return this.onLeave(ctx, id);
@@ -177,6 +177,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (message.type === "swim") return this.membership.onMessage(ctx, from, message.message);
     this.flush(ctx);
     const { replica, pruning, antiEntropy } = this;
+    antiEntropy.transfer.onHeard(from);
     switch (message.type) {
       case "tree":
         return this.onTree(ctx, from, message.message);
@@ -209,9 +210,9 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "changes":
         return this.onChanges(ctx, from, message.changes, message.isComplete);
       case "want":
-        return ctx.sendEagerly(from, { type: "offer" });
+        return ctx.sendEagerly(from, { type: "offer", gaps: undefined });
       case "offer":
-        return antiEntropy.transfer.start(ctx, from);
+        return antiEntropy.onOffer(ctx, from, message.gaps, replica);
       case "pull":
         return antiEntropy.transfer.onPull(ctx, from, message, replica, pruning.weight);
       case "piece":
@@ -234,7 +235,6 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "seeds") return this.joining.onTimer();
     if (timer === "gap") return this.antiEntropy.onGapTimer(ctx, this.replica);
     if (timer === "confirm") return this.confirmations.onTimer();
-    if (timer === "pace") return this.broadcast.pacing.onTimer();
     if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
     // This timer only causes another `onIdle`, which reports the next keys or confirms a handover.
     if (timer === "report") return;
@@ -269,10 +269,9 @@ export class MeshNode implements Process<MeshVocabulary> {
   onIdle(ctx: Ctx): void {
     const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
-    this.flush(ctx);
     this.messaging.unblock(ctx);
-    if (this.hasExpress || this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
-    this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
+    this.sendQueued(ctx);
+    this.confirmations.settle(ctx, this.actor, replica, membership);
     // The host may still give up when it sees the join's response, as it does for a wrong secret. So this member takes
     // over no data until the turn after that response.
     const { hasJoined } = this.joining;
@@ -317,8 +316,7 @@ export class MeshNode implements Process<MeshVocabulary> {
    */
   private onLeave(ctx: Ctx, id: RequestId): void {
     for (const entry of this.tracked()) this.write(ctx, { ...entry, type: "write", value: undefined });
-    this.flush(ctx);
-    this.sendRound(ctx);
+    this.sendQueued(ctx);
     this.messaging.gossip(ctx, this.membership.sample(ctx, HEIRS), this.members);
     this.leaving.push(id);
     this.membership.leave(ctx);
@@ -336,8 +334,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       }
     }
     const { store } = this.replica;
-    for (const { dot, collection, key } of store.entries("presence")) {
-      if (actors.has(dot.actor)) store.touch(collection, key);
+    for (const actor of actors) {
+      for (const [collection, keys] of store.trackedBy(actor)) for (const key of keys) store.touch(collection, key);
     }
   }
 
@@ -370,21 +368,19 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (dot !== undefined && !this.replica.hasSeen(dot)) this.antiEntropy.onGap(ctx, from, dot);
   }
 
-  private express(ctx: Ctx, { to, topic, data }: Extract<MeshRequest, { type: "express" }>): void {
+  private tell(ctx: Ctx, { to, topic, data }: Extract<MeshRequest, { type: "tell" }>): void {
     // In a large mesh, direct messages would need a connection between every two members.
-    if (to === undefined || to === ctx.self || !this.membership.isSmall) {
-      this.hasExpress = true;
-      return this.messaging.publish({ topic, data });
-    }
+    if (to === ctx.self || !this.membership.isSmall) return this.messaging.publish({ topic, data });
     // Send the earlier writes and messages first, so that this one follows them on the connection.
-    this.flush(ctx);
-    this.sendRound(ctx);
+    this.sendQueued(ctx);
     ctx.sendEagerly(to, { type: "direct", name: this.config.name, topic, data });
   }
 
-  private sendRound(ctx: Ctx): void {
+  /** Broadcasts the writes and messages that this member has made since the last call. */
+  private sendQueued(ctx: Ctx): void {
     const { membership } = this;
-    this.hasExpress = false;
+    this.flush(ctx);
+    if (!this.broadcast.hasUnsent && !this.messaging.hasUnsent) return;
     const published = this.messaging.flush(ctx, this.actor);
     this.broadcast.release(ctx, published, membership.isSmall ? membership.others(ctx) : undefined);
   }
@@ -402,7 +398,15 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /** The presence entries of this member. */
   private tracked(): readonly Write[] {
-    return this.replica.store.entries("presence").filter(({ dot }) => dot.actor === this.actor);
+    const { store } = this.replica;
+    const writes: Write[] = [];
+    for (const [collection, keys] of store.trackedBy(this.actor)) {
+      for (const key of keys) {
+        const { value, expiresMs } = store.at(collection, key).findLast(({ dot }) => dot.actor === this.actor)!;
+        writes.push({ collection, key, value, expiresMs });
+      }
+    }
+    return writes;
   }
 
   private flush(ctx: Ctx): void {
@@ -497,15 +501,19 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.onGeneration(ctx, tracked, false);
   }
 
+  private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
+    const { transfer } = this.antiEntropy;
+    transfer.onPiece(from, piece);
+    for (let next; (next = transfer.takeNext());) this.stage(ctx, from, next.piece, next.header);
+  }
+
   /**
    * Buffers a piece of another member's state. After the last piece, it merges that state into ours, or replaces ours
    * with it.
    */
-  private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
+  private stage(ctx: Ctx, from: NodeId, piece: Piece, header: StateHeader): void {
     const { replica, antiEntropy } = this;
     const { transfer } = antiEntropy;
-    const header = transfer.headerOf(from, piece);
-    if (header === undefined) return;
     // Decide again for each piece, because this replica may prune actors while the transfer is in progress.
     const decision = this.pruning.decide(replica, header, piece.weight);
     if (decision === "ignore") this.joining.onOutranked(from);
@@ -513,7 +521,7 @@ export class MeshNode implements Process<MeshVocabulary> {
       replica.stage(piece.rows);
       if (piece.offset === 0) this.journal.append(ctx, { type: "state" });
       this.journal.append(ctx, { type: "rows", rows: piece.rows });
-      if (!transfer.advance(ctx, piece, header)) return;
+      if (!transfer.advance(ctx, piece)) return;
       this.onState(ctx, header, piece.weight, decision);
       // Fetch the changes that follow the snapshot now, while the sender still keeps them.
       antiEntropy.sendVersion(ctx, from, replica, true);

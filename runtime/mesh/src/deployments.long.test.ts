@@ -11,7 +11,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { member, mockName, Warnings } from "./mesh.fixture.ts";
+import { dropMessages, member, mockName, Warnings } from "./mesh.fixture.ts";
 import type { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
 
@@ -66,6 +66,35 @@ test("a member whose seed leads only to itself says that it is alone", async (t)
   await member(t, "a", { ...options, logger });
   const message = await logger.of("alone");
   assert.ok(message.includes(`${host}:7946 (this member itself)`), message);
+});
+
+test("a seed that falls silent after the first greeting does not make a join reject", async (t) => {
+  const [seed, logger] = [await member(t, "seed"), new Warnings()];
+  let greetings = 0;
+  dropMessages(t, ({ type }, from) => from === seed.address || (type === "hello" && greetings++ > 0));
+  await member(t, "a", { seeds: [seed.address], logger });
+  assert.match(await logger.of("unreachable"), /no answer in time/);
+});
+
+test("a member joins at the address of a rebooted machine, to which the seed still has dead connections", async (t) => {
+  // This proxy hides the end of a connection from the seed, and swallows whatever the seed sends afterwards.
+  const host = ownAddress();
+  const proxy = createServer((from) => {
+    const to = connect(7946, host).on("close", () => from.unpipe().resume());
+    for (const socket of [from, to]) socket.on("error", () => to.destroy());
+    from.pipe(to).pipe(from, { end: false });
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  atEnd(t, () => void proxy.close());
+  const seed = await member(t, "seed");
+  seed.counter("visits").increment();
+  const options = {
+    listen: host,
+    advertise: `127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    seeds: [seed.address],
+  };
+  await (await member(t, "before", options))["member"].stop();
+  assert.equal((await member(t, "after", options)).counter("visits").value, 1);
 });
 
 const [OLD, NEXT] = ["the secret until now", "the secret from now on"];
