@@ -113,6 +113,7 @@ test("a value that could not be loaded again is refused when it is written", () 
     ids: set.number,
     price: lww.number,
     stock: boundedCounter,
+    folders: tree(lww.string),
   });
   const replica = new Replica(type, "a");
   replica.mutate(({ json, document }) => [json.set(nested(64)), document.set([], nested(64))]);
@@ -124,6 +125,8 @@ test("a value that could not be loaded again is refused when it is written", () 
     ({ ids }) => ids.add("seven" as never),
     ({ price }) => price.set(1n as never),
     ({ stock }) => stock.transfer("", 0),
+    ({ folders }) => folders.create(null as never),
+    ({ folders }) => folders.create("no such node"),
   ];
   for (const edit of edits) assert.throws(() => replica.mutate(edit), /^(Type|Range)Error/, String(edit));
   assert.deepEqual(replica.encode(), saved);

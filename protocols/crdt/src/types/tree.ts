@@ -10,7 +10,7 @@
  * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
 
-import { type Codec, text, uint } from "@quorate/kernel";
+import { type Codec, shownValue, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
@@ -146,8 +146,11 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
    * Creates a node.
    *
    * @param index - Its position among the children of `parent`; the last if omitted.
+   * @throws RangeError if `parent` is neither `ROOT` nor a node of the tree.
    */
   create(parent: NodeName = ROOT, index?: number): NodeName {
+    if (!this.has(parent))
+      throw new RangeError(`the parent ${shownValue(parent)} is neither ROOT nor a node of the tree`);
     const { actor, counter } = this.cursor.state.nextDot;
     const node = `${actor}.${counter.toString(36)}`;
     this.put(node, parent, index);
