@@ -12,8 +12,8 @@ import type { Replica } from "@quorate/crdt";
 import type { Unread, UpdateLog } from "./update-log.ts";
 
 /**
- * The log is compacted when its updates are larger than both the last state and `bytes`, which bounds its size, or when
- * it has this many `updates`, which bounds the time to load it.
+ * The log is compacted when its updates are larger than both the last state and `bytes`, which bounds its size. It is
+ * also compacted when it has this many `updates`, because reading many small rows is slower than reading one large one.
  */
 export interface Compaction {
   readonly bytes: number;
@@ -27,8 +27,8 @@ export class LogWriter {
   private readonly unsaved: Uint8Array[] = [];
   /** The replica includes the log up to this key. */
   private lastKey: number;
-  /** The update from the log that is being merged, and so need not be appended. */
-  private merging: Uint8Array | undefined = undefined;
+  /** The updates that came from the log, and so need not be appended. */
+  private readonly logged = new WeakSet<Uint8Array>();
   /** The size of the state that this tab last loaded or wrote, and what the log has gained since. */
   private sizes: { readonly stateBytes: number; bytes: number; updates: number };
 
@@ -44,7 +44,7 @@ export class LogWriter {
 
   /** Takes an update of the replica, and returns whether it needs a round to be saved. */
   add(update: Uint8Array): boolean {
-    if (update === this.merging) return false;
+    if (this.logged.has(update)) return false;
     // Copy it, because its owner may reuse the buffer, and because IndexedDB stores the whole buffer behind a view.
     this.unsaved.push(new Uint8Array(update));
     return true;
@@ -58,8 +58,8 @@ export class LogWriter {
     const batch = [...this.unsaved];
     const { updates, lastKey } = await this.log.exchange(this.lastKey, batch);
     this.unsaved.splice(0, batch.length);
-    for (const update of updates) this.replica.merge((this.merging = update));
-    this.merging = undefined;
+    for (const update of updates) this.logged.add(update);
+    this.replica.merge(updates);
     this.lastKey = lastKey;
     this.count([...updates, ...batch]);
   }

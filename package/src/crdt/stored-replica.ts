@@ -107,7 +107,7 @@ export class StoredReplica<Value, Handle> {
    * @example
    * replica.merge(new Uint8Array(await response.arrayBuffer()));
    */
-  merge(bytes: Uint8Array | undefined, wallMs?: number): boolean {
+  merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
     this.checkOpen();
     return this.replica.merge(bytes, wallMs);
   }

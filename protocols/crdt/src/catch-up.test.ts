@@ -5,6 +5,7 @@ import { test } from "node:test";
 
 import * as Y from "yjs";
 
+import { CausalContext } from "./causal/context.ts";
 import { MAX_REMOVALS } from "./causal/removals.ts";
 import { counter, list, lww, map, mapOf, Replica } from "./index.ts";
 import { History, LATEST, RELEASES, SEEDS } from "./releases.fixture.ts";
@@ -23,6 +24,60 @@ test("catching up by version gives the same state as merging the whole state", (
       assert.deepEqual(partial!.encode(), whole!.encode(), `seed ${seed}, step ${i}`);
     }
   }
+});
+
+test("loading or merging an array of catch-ups and states gives the same state as merging them one by one", () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const history = new History(seed, seed % 2 === 0 ? RELEASES : [LATEST, LATEST, LATEST]);
+    const reader = new Replica(LATEST, "reader");
+    const behind = new Replica(LATEST, "behind");
+    const log: Uint8Array[] = [];
+    reader.onUpdate((update) => log.push(update));
+    for (let i = 1; i <= 120; i++) {
+      history.step();
+      reader.merge(history.one().encode(i % 17 === 0 ? undefined : reader.version));
+      if (i % 30 !== 0) continue;
+      history.restart();
+      assert.deepEqual(Replica.decode(LATEST, "reader", log).encode(), reader.encode(), `seed ${seed}, step ${i}`);
+      behind.merge(log);
+      assert.deepEqual([behind.encode(), behind.value], [reader.encode(), reader.value], `seed ${seed}, step ${i}`);
+    }
+  }
+});
+
+test("the updates before a damaged one in an array are merged in full, and listeners hear of them", () => {
+  const server = new Replica(todos, "server");
+  server.mutate((items) => ["a", "b", "c"].forEach((title) => items.push().title.set(title)));
+  const client = Replica.decode(todos, "client", server.encode());
+  const updates = [2, 0].map((index) => {
+    const { version } = server;
+    server.mutate((items) => items.remove(index));
+    return server.encode(version);
+  });
+  const heard: unknown[] = [];
+  client.onUpdate((update) => heard.push(update));
+  client.observe(() => heard.push(client.value));
+  assert.throws(() => client.merge([...updates, Uint8Array.of(0)]), { code: "malformed" });
+  assert.deepEqual(heard, [...updates, [{ title: "b" }]]);
+});
+
+test("loading searches the state once, however many catch-ups have overwritten or removed something", (t) => {
+  const server = new Replica(todos, "server");
+  server.mutate((items) => {
+    for (let i = 0; i < 500; i++) items.push().title.set(`item ${i}`);
+  });
+  const log = [server.encode()];
+  for (let i = 0; i < 40; i++) {
+    const { version } = server;
+    server.mutate((items) => (i % 2 === 0 ? items.remove(i) : items.at(i).title.set("changed")));
+    log.push(server.encode(version));
+  }
+  const { mock } = t.mock.method(CausalContext.prototype, "has");
+  Replica.decode(todos, "client", log.slice(0, 2));
+  const withOne = mock.callCount();
+  mock.resetCalls();
+  assert.deepEqual(Replica.decode(todos, "client", log).value, server.value);
+  assert.ok(mock.callCount() < 2 * withOne, `${mock.callCount()} dots were looked up, and ${withOne} for one catch-up`);
 });
 
 test("one missed edit of a long list takes at most three times the bytes of Yjs, however long the history", () => {

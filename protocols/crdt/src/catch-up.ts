@@ -48,6 +48,25 @@ export function recordRemovals(state: State, { context, taken, unchanged }: Inco
 }
 
 /**
+ * Spares the join of `incoming` its search for removed dots, and adds those dots to `removed`, which the caller must purge
+ * afterwards. A catch-up does not say where its removed dots are (see `pathsTo`), so that search visits the whole state.
+ * Many updates can share one search, because a removed dot never returns.
+ */
+export function deferSearch(incoming: Incoming, removed: CausalContext): void {
+  const { store: root, context } = incoming;
+  // A delta that names the places of its removals needs no such search.
+  if (root instanceof Leaf || !root.whole) return;
+  const live: PackedDot[] = [];
+  const visit = (store: Store): void => {
+    if (store instanceof Leaf) return store.dots.forEach((dot) => live.push(dot));
+    store.whole = false;
+    store.children.forEach(visit);
+  };
+  visit(root);
+  removed.merge(context.minus(setOf(live)));
+}
+
+/**
  * Returns the dots in `known` that are still live, and whose items have not been amended since they were first sent.
  */
 function unchangedDots(rootType: AnyType, root: Store, known: CausalContext): CausalContext {

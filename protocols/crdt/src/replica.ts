@@ -18,8 +18,8 @@ import { type CausalContext, CausalContext as Context } from "./causal/context.t
 import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
-import { join, Leaf, type Node, type Store } from "./causal/stores.ts";
-import { changesSince, recordRemovals } from "./catch-up.ts";
+import { join, Leaf, type Node, purge, type Store } from "./causal/stores.ts";
+import { changesSince, deferSearch, recordRemovals } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
@@ -110,11 +110,15 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    for (const bytes of [saved].flat()) {
+    const removed = new Context();
+    for (const [i, bytes] of [saved].flat().entries()) {
       const incoming = replica.read(bytes);
       replica.checkReached(incoming.after);
+      // The first update meets an empty state, so it has nothing to search.
+      if (i > 0) deferSearch(incoming, removed);
       replica.take(incoming);
     }
+    replica.purge(removed);
     replica.state.markPublished();
     return replica;
   }
@@ -196,13 +200,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
    * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
    *
+   * @param bytes - One update, or an array of them in their order. A result of `encode` that overwrites or removes
+   *   something takes a pass over the whole state, but those in an array share one pass, and one call of each observer.
    * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
-   * @throws CrdtError if the bytes cannot be merged. The replica is then unchanged.
+   * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay merged.
    */
-  merge(bytes: Uint8Array | undefined, wallMs?: number): boolean {
-    if (bytes === undefined || !this.join(bytes, wallMs)) return false;
-    this.audience?.merged(bytes);
-    return true;
+  merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
+    if (bytes === undefined) return false;
+    const updates: readonly Uint8Array[] = Array.isArray(bytes) ? bytes : [bytes];
+    const removed = updates.length > 1 ? new Context() : undefined;
+    const merged: Uint8Array[] = [];
+    try {
+      for (const update of updates) if (this.join(update, wallMs, removed)) merged.push(update);
+    } finally {
+      if (removed !== undefined) this.purge(removed);
+      if (merged.length > 0) this.audience?.merged(merged);
+    }
+    return merged.length > 0;
   }
 
   /**
@@ -304,8 +318,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     }));
   }
 
-  /** Merges without telling listeners and connections. */
-  private join(bytes: Uint8Array, wallMs: number | undefined): boolean {
+  /** Merges without telling listeners and connections. If the caller passes `removed`, it must call {@link purge}. */
+  private join(bytes: Uint8Array, wallMs: number | undefined, removed?: CausalContext): boolean {
     const before = this.state.actors.length;
     try {
       const incoming = this.read(bytes);
@@ -318,6 +332,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       const editors = this.hasEdited ? length : length - 1;
       if (length > before && editors > this.limits.actors) throw tooManyActors(this.limits.actors);
       this.check(incoming, wallMs);
+      if (removed !== undefined) deferSearch(incoming, removed);
       this.take(incoming);
       return true;
     } catch (error) {
@@ -342,6 +357,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.context.merge(context);
     state.taken.merge(taken);
     state.witness(written);
+  }
+
+  /** Removes the dots that `deferSearch` has collected. */
+  private purge(removed: CausalContext): void {
+    if (removed.size > 0) purge(this.state.root, removed);
   }
 
   /** Validates everything before anything is merged. */

@@ -99,8 +99,8 @@ export class CausalContext {
       else ranges.push(from, to);
       return;
     }
-    let start = 0;
-    while (start < ranges.length && ranges[start + 1]! < from - 1) start += 2;
+    let start = afterRangeAt(ranges, from);
+    if (start > 0 && ranges[start - 1]! >= from - 1) start -= 2;
     let end = start;
     while (end < ranges.length && ranges[end]! <= to + 1) end += 2;
     const low = start < end ? Math.min(from, ranges[start]!) : from;
@@ -172,6 +172,12 @@ export class CausalContext {
 
 /** The end of the last range that begins at or before `counter`; 0 if there is none. */
 function endOfRangeAt(ranges: Ranges, counter: number): number {
+  const after = afterRangeAt(ranges, counter);
+  return after === 0 ? 0 : ranges[after - 1]!;
+}
+
+/** The position in `ranges` that follows the last range that begins at or before `counter`; 0 if there is none. */
+function afterRangeAt(ranges: Ranges, counter: number): number {
   let low = 0;
   let high = ranges.length / 2;
   while (low < high) {
@@ -179,5 +185,5 @@ function endOfRangeAt(ranges: Ranges, counter: number): number {
     if (ranges[2 * middle]! <= counter) low = middle + 1;
     else high = middle;
   }
-  return low === 0 ? 0 : ranges[2 * low - 1]!;
+  return 2 * low;
 }

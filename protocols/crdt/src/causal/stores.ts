@@ -189,7 +189,7 @@ function joinLeaf(shape: Shape, mine: Leaf, theirs: Leaf, seen: CausalContext, h
 }
 
 /** Removes from the store every dot that is in `heard`. Returns whether any was removed. */
-function purge(store: Store, heard: CausalContext): boolean {
+export function purge(store: Store, heard: CausalContext): boolean {
   if (store instanceof Leaf) {
     const before = store.dots.length;
     for (let at = before - 1; at >= 0; at--) if (heard.has(store.dots[at]!)) store.removeAt(at);

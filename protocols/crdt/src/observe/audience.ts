@@ -115,11 +115,12 @@ export class Audience {
 
   edited(): void {
     const needsBytes = this.peers.size > 0 || this.updateListeners.size > 0;
-    this.announce(true, needsBytes ? this.source.delta() : undefined, undefined);
+    const delta = needsBytes ? this.source.delta() : undefined;
+    this.announce(true, delta === undefined ? [] : [delta], undefined);
   }
 
-  merged(bytes: Uint8Array): void {
-    this.announce(false, bytes, undefined);
+  merged(updates: readonly Uint8Array[]): void {
+    this.announce(false, updates, undefined);
   }
 
   private receive(peer: Peer, message: Uint8Array | ArrayBuffer, wallMs: number | undefined): void {
@@ -134,7 +135,7 @@ export class Audience {
     const bytes = ArrayBuffer.isView(message) ? message : new Uint8Array(message);
     const body = bytes.subarray(1);
     if (bytes[0] === CHANGES) {
-      if (this.source.join(body, wallMs)) this.announce(false, body, peer);
+      if (this.source.join(body, wallMs)) this.announce(false, [body], peer);
       return;
     }
     peer.version = versionIn(bytes);
@@ -160,8 +161,8 @@ export class Audience {
     peer.hasMissed = false;
   }
 
-  private announce(local: boolean, bytes: Uint8Array | undefined, sender: Peer | undefined): void {
-    if (bytes !== undefined) {
+  private announce(local: boolean, updates: readonly Uint8Array[], sender: Peer | undefined): void {
+    for (const bytes of updates) {
       // These listeners come first, so that one which saves synchronously has done so before the change is sent.
       for (const entry of this.updateListeners) {
         this.calls.push(() => this.updateListeners.has(entry) && entry.listener(bytes));
