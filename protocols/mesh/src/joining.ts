@@ -50,6 +50,11 @@ export class Joining {
     return this.requests.length > 0;
   }
 
+  /** The advertised addresses of the seeds whose data this member still lacks. */
+  get sources(): readonly NodeId[] {
+    return [...this.goals.keys()];
+  }
+
   start(ctx: Ctx, id: RequestId, seeds: readonly NodeId[]): void {
     if (this.requests.push(id) > 1) return;
     for (const seed of seeds) if (seed !== ctx.self) this.unanswered.add(seed);

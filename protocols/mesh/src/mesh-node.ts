@@ -78,7 +78,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly confirmations: Confirmations;
   private readonly journal: Journal;
   private readonly expiry: Expiry;
-  private readonly joining: Joining;
+  readonly joining: Joining;
   private readonly handover: Handover;
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;

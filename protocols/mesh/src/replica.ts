@@ -35,8 +35,9 @@ export interface Snapshot extends StateHeader {
 }
 
 /**
- * The least size limit for early changes, as a multiple of `bufferBytes`. By default that equals what a connection
- * buffers, because a slow member has to read that whole queue before it gets to the state.
+ * Changes that arrive before their predecessors wait in a buffer, which has room for at least this many times
+ * `bufferBytes`. By default that equals what a connection queues, because a slow member has to read that whole queue
+ * before it gets to the state that fills its gap.
  */
 const EARLY_BUFFERS = 16;
 

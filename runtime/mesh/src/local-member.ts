@@ -81,8 +81,8 @@ export class LocalMember {
   }
 
   /** If a seed receives this member's greetings but cannot connect back, returns the reason that it gives. */
-  faultOfReturn(seed: string): string | undefined {
-    return this.transport!.faultOfReturn(seed);
+  connectBackFault(seed: string): string | undefined {
+    return this.transport!.connectBackFault(seed);
   }
 
   /**

@@ -1,6 +1,15 @@
 import { EventEmitter } from "node:events";
 
-import { atMost, type CallOptions, checkCall, type CloseOptions, closeTimeout, notify, waitFor } from "@quorate/calls";
+import {
+  atMost,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  notify,
+  QuorateError,
+  waitFor,
+} from "@quorate/calls";
 import { publicError } from "@quorate/host/public-error";
 import { checkWholeNumber, didYouMean, refuseOptions } from "@quorate/kernel";
 import {
@@ -144,7 +153,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * @typeParam Messages - The type of each topic's messages, such as `{ news: { title: string } }`. The compiler then checks
    *   `publish` and `subscribe`. Nothing is checked at run time. By default, any topic is allowed, and messages are `unknown`.
    * @throws TypeError or RangeError for invalid options. MeshError `wrongSecret` if a seed has another secret, or
-   *   `unreachable` if a seed that this member reaches cannot connect back to it. QuorateError
+   *   `unreachable` if a seed that this member reaches cannot connect back to it, and no running member has answered. QuorateError
    *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
    *   within `timeoutMs` (by default 30 s), or `cancelled`.
    *   The port and the directory are then free again.
@@ -167,7 +176,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
       // Let the start finish first, because it may yet open the port or the directory.
       await started.catch(() => {});
       await mesh.member.stop().catch(() => {});
-      throw publicError(error);
+      throw publicError(withSources(error, mesh.member.node.joining.sources));
     }
     setImmediate(() => {
       for (const emit of mesh.backlog!) queueMicrotask(emit);
@@ -389,18 +398,21 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
     const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
     if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
+    const faults = new Map(this.member.seedFaults);
     for (const { address } of failures) {
-      const fault = this.member.faultOfReturn(address);
+      const fault = this.member.connectBackFault(address);
       if (fault === undefined) continue;
+      const problem = `cannot connect back to ${this.address} (${fault})`;
+      faults.set(address, `it ${problem}`);
+      // A running member's answer shows that our address works, and one faulty seed must not keep every newcomer out.
+      if (found === "members") continue;
       throw new MeshError(
         "unreachable",
-        `this member reaches the seed ${address}, but the seed cannot connect back to ${this.address} (${fault}). ` +
-          `Let it through the firewall, or set advertise to an address that leads to this member, which listens on ${this.settings.listen.host}`,
+        `this member reaches the seed ${address}, but the seed ${problem}. ` +
+          "Open that port in the firewall, or set listen and advertise so that the address leads to this member",
       );
     }
-    const seeds = failures
-      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
-      .join(", ");
+    const seeds = failures.map(({ address, reason }) => `${address}: ${faults.get(address) ?? reason}`).join(", ");
     const message =
       found === "nobody"
         ? `no seed has answered (${seeds}); this member is alone until one does`
@@ -539,6 +551,17 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);
   }
+}
+
+/** Adds to a join's timeout the addresses from which data was expected, because they may differ from the seeds. */
+function withSources(error: unknown, sources: readonly string[]): unknown {
+  if (!(error instanceof QuorateError) || error.code !== "unavailable" || sources.length === 0) return error;
+  const advice = "If this member cannot reach such an address, set advertise on that seed";
+  return new QuorateError(
+    "unavailable",
+    `${error.summary}. The seeds that have it advertise ${sources.join(", ")}. ${advice}`,
+    "never",
+  );
 }
 
 function clockWarning(aheadMs: number): Warning {

@@ -2,6 +2,7 @@
 
 import { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
+import { Channel } from "./socket-io/channel.ts";
 
 const mesh = await Mesh.join(JSON.parse(process.argv[2]!) as MeshOptions);
 console.log(`joined with ${mesh.counter("starts").value} starts`);
@@ -14,3 +15,10 @@ function print(): void {
 }
 mesh.on("change", print).on("join", print);
 mesh.on("leave", ({ name }) => console.log(`${name} has left`));
+
+// Socket.IO recognizes a crashed server by the address in this list. No event reports the list's changes.
+const channel = new Channel(mesh, "socket.io", () => undefined);
+setInterval(
+  () => console.log(`Socket.IO at ${Array.from(channel["listed"]().values(), String).toSorted().join(" ")}`),
+  500,
+);

@@ -96,8 +96,10 @@ async function twoHosts(t: TestContext, { ip, setup }: Platform) {
     return launch(["nsenter", ...enter(host), process.execPath, MEMBER, JSON.stringify(all)]);
   };
   const expectMesh = async (...members: Program[]): Promise<void> => {
-    const line = `${ips.map((host) => formatAddress({ host, port: 7946 })).join(" ")}: 2 starts, 2 online`;
-    for (const each of members) await each.until(line, () => each.lines.includes(line), DEADLINE_MS);
+    const addresses = ips.map((host) => formatAddress({ host, port: 7946 })).join(" ");
+    for (const line of [`${addresses}: 2 starts, 2 online`, `Socket.IO at ${addresses}`]) {
+      for (const each of members) await each.until(line, () => each.lines.includes(line), DEADLINE_MS);
+    }
     for (const { stdout } of members) assert.doesNotMatch(stdout, /has left/);
   };
   return { ips, list, shell, start, expectMesh };
@@ -140,10 +142,43 @@ describe("members on two hosts", { skip, concurrency: 3 }, () => {
   });
 
   test("the address that the name lists wins over the one from which connections leave", async (t) => {
-    const setup = [...PLATFORMS.ECS.setup, "ip address add 10.0.0.1N/24 dev eth1"];
-    const { ips, list, start, expectMesh } = await twoHosts(t, { ip: "10.0.0.1N", setup });
+    const setup = [
+      ...PLATFORMS.ECS.setup,
+      "ip address add 10.0.1.N/32 dev eth1",
+      "ip route add default dev eth1 src 10.0.0.N",
+    ];
+    const { ips, list, start, expectMesh } = await twoHosts(t, { ip: "10.0.1.N", setup });
     list(...ips);
     await expectMesh(start(1), start(2));
+  });
+
+  for (const floating of ["10.0.0.100/24", "10.0.0.100/32 label eth1:vip"]) {
+    test(`a member does not take the floating address ${floating}, although that is the seed`, async (t) => {
+      const { list, shell, start, expectMesh } = await twoHosts(t, PLATFORMS.ECS);
+      shell(1, `ip address add ${floating} dev eth1`);
+      list("10.0.0.100");
+      const first = start(1);
+      await first.prints(/1 starts/);
+      await expectMesh(first, start(2));
+    });
+  }
+
+  test("a seed that cannot connect back causes only a warning if a running member has answered", async (t) => {
+    const { shell, start } = await twoHosts(t, PLATFORMS.ECS);
+    shell(1, "ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit");
+    for (const seed of [start(1), start(2)]) await seed.prints(/1 starts/);
+    const third = start(2, { name: "web-3", listen: "[::]:7000", seeds: ["10.0.0.1", "10.0.0.2"] });
+    const warning = "10.0.0.1:7946: it cannot connect back to 10.0.0.2:7000";
+    await third.until(warning, () => third.stderr.includes(warning), DEADLINE_MS);
+    await third.prints(/joined with 1 starts/);
+  });
+
+  test("a join that times out names the address that the seed advertises", async (t) => {
+    const { start } = await twoHosts(t, PLATFORMS.ECS);
+    await start(1, { advertise: "172.17.0.1" }).prints(/1 starts/);
+    const second = start(2, { seeds: ["10.0.0.1"], timeoutMs: 15_000 });
+    assert.equal(await second.ended(DEADLINE_MS), 1);
+    assert.match(second.stderr, /data has not arrived.*advertise 172\.17\.0\.1:7946/);
   });
 
   for (const [advertise, fault] of [
@@ -151,7 +186,7 @@ describe("members on two hosts", { skip, concurrency: 3 }, () => {
     ["10.0.0.3:7946", "no answer"],
     ["192.0.2.1:7946", "the network is unreachable"],
     ["10.0.0.1:7946", "the seed has that address itself"],
-    ["169.254.172.2:7946", "it reaches another member there"],
+    ["169.254.172.2:7946", "that address leads to another member"],
   ]) {
     test(`a join rejects if the seed cannot connect back: ${fault}`, async (t) => {
       const { shell, start } = await twoHosts(t, PLATFORMS.ECS);

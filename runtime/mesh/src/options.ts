@@ -31,8 +31,8 @@ export interface MeshOptions extends CallOptions {
   readonly secret?: string | readonly string[] | undefined;
   /**
    * The address at which other members reach this one, as `host` or `host:port`. It defaults to `listen`. If
-   * that has a wildcard, the member learns its address from how it reaches its seeds. Set it if the others have to
-   * connect through NAT or a mapped port.
+   * that has a wildcard, the member learns its address from how it reaches its seeds, or takes 127.0.0.1 if all seeds are
+   * loopback addresses. Set it if the others have to connect through NAT or a mapped port, or come from several networks.
    */
   readonly advertise?: string | undefined;
   /**

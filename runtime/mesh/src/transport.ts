@@ -38,7 +38,7 @@ import {
 } from "@quorate/net";
 
 import type { Warning } from "./errors.ts";
-import { listedHost, provisionalHost } from "./own-address.ts";
+import { listedHost, primaryHost, provisionalHost } from "./own-address.ts";
 import type { Key } from "./secrets.ts";
 
 export interface TransportEvents {
@@ -151,8 +151,8 @@ export class Transport {
     if (host !== undefined) this.learn(host);
   }
 
-  /** For a seed that has not answered: the reason in its receipts, if those show that it is running. */
-  faultOfReturn(seed: NodeId): string | undefined {
+  /** Returns why a seed cannot connect back to this member, if it has sent enough receipts to show that it is running. */
+  connectBackFault(seed: NodeId): string | undefined {
     const link = this.dataLinks.get(seed);
     return link !== undefined && link.receipts >= RECEIPTS ? link.receipt : undefined;
   }
@@ -170,11 +170,11 @@ export class Transport {
     await this.port.close();
   }
 
-  /** Makes `host` this member's final address. A loopback address would be of no use to other machines. */
+  /** Fixes this member's address, given a `host` at which others reach it. A loopback address would be of no use to other machines. */
   private learn(host: string): void {
     if (!this.isProvisional || host === "" || isLoopback(host)) return;
     this.isProvisional = false;
-    const address = formatAddress({ host, port: parseAddress(this.address)!.port });
+    const address = formatAddress({ host: primaryHost(host), port: parseAddress(this.address)!.port });
     if (address === this.address) return;
     this.address = address;
     // Drop the unsent messages, because they may name the provisional address.
@@ -294,7 +294,7 @@ export class Transport {
   private receiptFor(from: NodeId): Uint8Array {
     let receipt = this.receipts.get(from) ?? "no answer";
     if (from === this.address) receipt = "the seed has that address itself";
-    else if (this.dataLinks.get(from)?.isOpen === true) receipt = "it reaches another member there";
+    else if (this.dataLinks.get(from)?.isOpen === true) receipt = "that address leads to another member";
     this.receipts.set(from, receipt);
     return Buffer.from(`${receipt}\n`);
   }

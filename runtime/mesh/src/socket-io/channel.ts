@@ -133,13 +133,19 @@ export class Channel<Message> {
       mesh.subscribe(responsesFor(this.notices.id), (bytes) => this.onResponse(bytes as Uint8Array)),
     ];
     const onLeave = (): void => this.onMemberLeft();
+    // A member that has started alone may change its address when it meets the first other one (mesh-R16).
+    const onJoin = (): void => {
+      const { id } = this.notices;
+      if (this.isOpen && !mesh.isClosed && this.servers.get(id)[0]?.value !== mesh.address)
+        this.servers.track(id, mesh.address);
+    };
     const onRefused = (address: string): void => {
       for (const [id, own] of this.requests.size === 0 ? [] : this.listed()) if (own === address) this.onGone(id);
     };
-    mesh.on("leave", onLeave).refusalListeners.add(onRefused);
+    mesh.on("join", onJoin).on("leave", onLeave).refusalListeners.add(onRefused);
     this.unsubscribe = () => {
       for (const end of ends) end();
-      mesh.off("leave", onLeave).refusalListeners.delete(onRefused);
+      mesh.off("join", onJoin).off("leave", onLeave).refusalListeners.delete(onRefused);
     };
   }
 
