@@ -4,7 +4,7 @@
  * the tab crashes.
  */
 
-import { browser, type Database, openDatabase, transact } from "@quorate/host/indexed-db";
+import { browser, type Database, isConnected, openDatabase, transact } from "@quorate/host/indexed-db";
 
 import type { UpdateLog } from "./update-log.ts";
 
@@ -29,6 +29,7 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
   });
   const tabs = new BroadcastChannel(database.name);
   let isOpen = true;
+  let reportLoss: (() => void) | undefined;
   const tellTabs = (): void => {
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no target origin
     if (isOpen) tabs.postMessage("appended");
@@ -38,23 +39,29 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
     async exchange(afterKey, updates) {
       const isWrite = updates.length > 0;
       const range = browser.IDBKeyRange.lowerBound(afterKey, true);
-      const transaction = transact(database, UPDATES, isWrite ? "readwrite" : "readonly", (store) => {
+      const transaction = transact(database, UPDATES, isWrite ? "readwrite" : "readonly", (store) => [
         // Read first. If a read follows a write that exceeds the quota, Chromium reports an error that hides this cause.
-        const [unread, keys] = [store.getAll<Uint8Array>(range), store.getAllKeys(range)];
-        return { unread, keys, added: updates.map((update) => store.add(update)) };
-      });
+        store.getAll<Uint8Array>(range),
+        store.getAllKeys(range),
+        ...updates.map((update) => store.add(update)),
+      ]);
       // Tell the other tabs twice. This tab may be closed before the commit, but the first message may overtake the write.
       if (isWrite) tellTabs();
-      const { unread, keys, added } = await transaction;
+      const [unread, keys, ...added] = await transaction.catch((error: unknown) => {
+        if (!isConnected(database, UPDATES)) reportLoss?.();
+        throw error;
+      });
       if (isWrite) tellTabs();
-      return { updates: unread.result, lastKey: added.at(-1)?.result ?? keys.result.at(-1) ?? afterKey };
+      return { updates: unread, lastKey: added.at(-1) ?? keys.at(-1) ?? afterKey };
     },
-    compact: (lastKey, state) =>
-      transact(database, UPDATES, "readwrite", (store) => {
-        store.delete(browser.IDBKeyRange.upperBound(lastKey, false));
-        store.add(state, lastKey);
-      }),
+    async compact(lastKey, state) {
+      await transact(database, UPDATES, "readwrite", (store) => [
+        store.delete(browser.IDBKeyRange.upperBound(lastKey, false)),
+        store.add(state, lastKey),
+      ]);
+    },
     listen(onAppend, onLost) {
+      reportLoss = onLost;
       tabs.addEventListener("message", onAppend);
       // The first event means that a page deletes the database, and the second that the user has cleared the site's data.
       database.addEventListener("versionchange", onLost);
@@ -72,14 +79,14 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
 /** Takes the first actor that no tab is using, or else a new one. So there are only as many actors as simultaneous tabs. */
 async function takeActor(database: Database): Promise<HeldActor> {
   for (;;) {
-    const actors = await transact(database, ACTORS, "readonly", (store) => store.getAll<string>());
-    for (const actor of actors.result) {
+    const [actors] = await transact(database, ACTORS, "readonly", (store) => [store.getAll<string>()]);
+    for (const actor of actors) {
       const held = await tryLock(actor);
       if (held !== undefined) return held;
     }
     // Each edit names its actor, so the name is short: 48 random bits in eight characters.
     const fresh = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(6))));
-    await transact(database, ACTORS, "readwrite", (store) => store.add(fresh));
+    await transact(database, ACTORS, "readwrite", (store) => [store.add(fresh)]);
   }
 }
 

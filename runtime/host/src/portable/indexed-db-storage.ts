@@ -40,18 +40,24 @@ export function indexedDbStorage(name: string, ...more: never[]): Storage {
     async *read() {
       for (let last = 0; ;) {
         const range = browser.IDBKeyRange.lowerBound(last, true);
-        const [{ result: indexes }, { result: blocks }] = await transact(database!, STORE, "readonly", (store) => {
-          return [store.getAllKeys(range, PAGE_BLOCKS), store.getAll<Uint8Array>(range, PAGE_BLOCKS)] as const;
-        });
+        const [indexes, blocks] = await transact(database!, STORE, "readonly", (store) => [
+          store.getAllKeys(range, PAGE_BLOCKS),
+          store.getAll<Uint8Array>(range, PAGE_BLOCKS),
+        ]);
         if (indexes.length === 0) return;
         yield* indexes.map((index, i) => [index, blocks[i]!] as const);
         last = indexes.at(-1)!;
       }
     },
     // Unlike `put`, `add` fails if the key exists. That stops a second writer on pages that have no Web Locks.
-    write: (index, block) => transact(database!, STORE, "readwrite", (store) => void store.add(block, index)),
-    deleteBefore: (index) =>
-      transact(database!, STORE, "readwrite", (store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
+    async write(index, block) {
+      await transact(database!, STORE, "readwrite", (store) => [store.add(block, index)]);
+    },
+    async deleteBefore(index) {
+      await transact(database!, STORE, "readwrite", (store) => [
+        store.delete(browser.IDBKeyRange.upperBound(index, true)),
+      ]);
+    },
     close() {
       database?.close();
       unlock?.();

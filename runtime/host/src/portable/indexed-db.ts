@@ -1,4 +1,4 @@
-/** Promises around IndexedDB, for a member's log and for the stored replicas of `quorate/crdt`. */
+/** Promises around IndexedDB, for a member's log, the stored replicas of `quorate/crdt`, and offline documents. */
 
 import { QuorateError } from "@quorate/calls";
 import { asError } from "@quorate/kernel";
@@ -15,10 +15,13 @@ interface Browser {
 }
 
 interface Request<T> {
+  readonly readyState: "pending" | "done";
   readonly result: T;
   readonly error: Error | null;
   addEventListener(type: "success" | "error" | "upgradeneeded", listener: () => void): void;
 }
+
+type Results<Requests extends readonly Request<unknown>[]> = { [I in keyof Requests]: Requests[I]["result"] };
 
 export interface Database {
   readonly name: string;
@@ -40,9 +43,9 @@ interface Transaction {
 
 interface Store {
   add(value: unknown, key?: number): Request<number>;
-  delete(range: object): void;
+  delete(range: object): Request<undefined>;
   getAll<T>(range?: object, count?: number): Request<T[]>;
-  getAllKeys(range: object, count?: number): Request<number[]>;
+  getAllKeys(range?: object, count?: number): Request<number[]>;
 }
 
 // The cast is safe because callers check that IndexedDB and Web Locks exist before they use them.
@@ -68,18 +71,45 @@ export function openDatabase(name: string, stores: readonly string[], storeOptio
   }).catch((cause: unknown) => fail(`the database ${name} cannot be opened`, cause));
 }
 
+/** Whether a connection still accepts transactions. A browser may close one without the `close` event. */
+export function isConnected(database: Database, store: string): boolean {
+  try {
+    database.transaction(store, "readonly", {});
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /**
- * Runs one transaction, and resolves to the result of `action` once it is durable. `action` makes all its requests at
- * once. The browser can then finish without the page, so a tab that is frozen or closed does not hold up the others.
+ * Runs one transaction, and resolves to its requests' results once it has committed. `action` makes and returns all the
+ * requests at once. The browser can then finish without the page, so a frozen or closed tab does not hold up the others.
+ * @param durability - With `relaxed`, the commit does not wait for the disk, so a power cut can undo it.
  * @throws QuorateError `storage`
  */
-export function transact<T>(database: Database, store: string, mode: Mode, action: (store: Store) => T): Promise<T> {
-  return new Promise<T>((resolve, reject) => {
-    // By default a browser may report success before the data is on disk, where a power cut would lose it.
-    const transaction = database.transaction(store, mode, { durability: "strict" });
+export async function transact<const Requests extends readonly Request<unknown>[]>(
+  database: Database,
+  store: string,
+  mode: Mode,
+  action: (store: Store) => Requests,
+  durability: "strict" | "relaxed" = "strict",
+): Promise<Results<Requests>> {
+  try {
+    const transaction = database.transaction(store, mode, { durability });
+    const requests = await commit(transaction, () => action(transaction.objectStore(store)));
+    // Chromium reads values above 64 KiB from separate files, and may still be doing so after the transaction's end.
+    // The cast is safe because `map` keeps the order.
+    return (await Promise.all(requests.map(resultOf))) as Results<Requests>;
+  } catch (cause) {
+    return fail(`a transaction in the database ${database.name} has failed`, cause);
+  }
+}
+
+function commit<T>(transaction: Transaction, action: () => T): Promise<T> {
+  return new Promise((resolve, reject) => {
     transaction.addEventListener("abort", () => reject(transaction.error ?? new Error("it was aborted")));
     try {
-      const result = action(transaction.objectStore(store));
+      const result = action();
       transaction.addEventListener("complete", () => resolve(result));
       transaction.commit();
     } catch (error) {
@@ -87,7 +117,16 @@ export function transact<T>(database: Database, store: string, mode: Mode, actio
       transaction.abort();
       throw error;
     }
-  }).catch((cause: unknown) => fail(`a transaction in the database ${database.name} has failed`, cause));
+  });
+}
+
+function resultOf<T>(request: Request<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const settle = (): void => (request.error ? reject(request.error) : resolve(request.result));
+    if (request.readyState === "done") return settle();
+    request.addEventListener("success", settle);
+    request.addEventListener("error", settle);
+  });
 }
 
 function fail(what: string, cause: unknown): never {

@@ -3,8 +3,8 @@
  * offline.
  */
 
-import { asError } from "@quorate/kernel";
 import { mergeUpdates } from "@quorate/crdt/document";
+import { browser, type Database, openDatabase, transact } from "@quorate/host/indexed-db";
 
 /**
  * Where a program keeps its documents locally between runs.
@@ -36,36 +36,6 @@ export interface StoredCopy {
   close(): void;
 }
 
-/**
- * The parts of IndexedDB that this file uses. They are declared here because Node programs lack the browser's type
- * definitions.
- */
-interface Request<T> {
-  readonly result: T;
-  readonly error: unknown;
-  addEventListener(event: "success" | "error" | "upgradeneeded", listener: () => void): void;
-}
-
-interface Records {
-  getAll(): Request<Uint8Array[]>;
-  add(value: Uint8Array): Request<unknown>;
-  clear(): Request<unknown>;
-}
-
-interface Database {
-  createObjectStore(name: string, options: { readonly autoIncrement: boolean }): unknown;
-  transaction(
-    stores: string,
-    mode: "readwrite",
-    options?: { readonly durability: "strict" },
-  ): { objectStore(name: string): Records };
-  close(): void;
-}
-
-interface Factory {
-  open(name: string, version: number): Request<Database>;
-}
-
 const RECORDS = "updates";
 /** If a document has more records than this, loading it merges them into one. */
 const MERGED = 100;
@@ -78,18 +48,12 @@ const MERGED = 100;
  * const shared = new SharedDocument({ endpoints, name: "notes", doc, storage: indexedDbDocumentStorage() });
  */
 export function indexedDbDocumentStorage(prefix: string = "quorate-documents"): DocumentStorage {
-  const { indexedDB } = globalThis as { readonly indexedDB?: Factory };
   if (typeof prefix !== "string") throw new TypeError("the prefix must be a string");
-  if (indexedDB === undefined)
+  if (browser.indexedDB === undefined)
     throw new TypeError("IndexedDB is not available here: indexedDbDocumentStorage works only in browsers");
   return {
-    open: async (name) => {
-      const request = indexedDB.open(`${prefix}/${name}`, 1);
-      request.addEventListener("upgradeneeded", () => {
-        request.result.createObjectStore(RECORDS, { autoIncrement: true });
-      });
-      return new IndexedDbCopy(await resultOf(request));
-    },
+    open: async (name) =>
+      new IndexedDbCopy(await openDatabase(`${prefix}/${name}`, [RECORDS], { autoIncrement: true })),
   };
 }
 
@@ -101,36 +65,30 @@ class IndexedDbCopy implements StoredCopy {
   }
 
   async load(): Promise<Uint8Array | undefined> {
-    const records = this.records();
-    const updates = await resultOf(records.getAll());
+    const [updates, keys] = await transact(this.database, RECORDS, "readonly", (records) => [
+      records.getAll<Uint8Array>(),
+      records.getAllKeys(),
+    ]);
     if (updates.length === 0) return undefined;
     const merged = updates.length === 1 ? updates[0]! : mergeUpdates(updates);
     if (updates.length > MERGED) {
-      // Clear and add in the same transaction that read the records, so that an update from another tab is not lost.
-      void records.clear();
-      await resultOf(records.add(merged));
+      // Replace only the records that were read, because another tab may have added more since. If this fails, as on a
+      // full disk, the records stay as they are, and the next load tries again.
+      const lastKey = keys.at(-1)!;
+      await transact(this.database, RECORDS, "readwrite", (records) => [
+        records.delete(browser.IDBKeyRange.upperBound(lastKey, false)),
+        records.add(merged, lastKey),
+      ]).catch(() => {});
     }
     return merged;
   }
 
   async add(update: Uint8Array): Promise<void> {
-    await resultOf(this.records().add(update));
+    // Each keystroke is a transaction, so they would queue up if each waited for the disk.
+    await transact(this.database, RECORDS, "readwrite", (records) => [records.add(update)], "relaxed");
   }
 
   close(): void {
     this.database.close();
   }
-
-  private records(): Records {
-    return this.database.transaction(RECORDS, "readwrite").objectStore(RECORDS);
-  }
-}
-
-function resultOf<T>(request: Request<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    request.addEventListener("success", () => resolve(request.result));
-    request.addEventListener("error", () => {
-      reject(asError(request.error));
-    });
-  });
 }
