@@ -103,7 +103,7 @@ export function withChecks(code: string): string {
 /** The blocks of the CRDT guide that need neither a network nor a browser. They build on each other. */
 function crdtGuide(): string {
   const blocks = codeOf("docs/guides/crdts.md");
-  return blocks.filter((code) => !/WebSocket|openStoredReplica/.test(code)).join("\n");
+  return blocks.filter((code) => !/WebSocket|openStoredReplica|indexedDB/.test(code)).join("\n");
 }
 
 /** Returns the examples of the libraries from the guides, keyed by file names such as `clocks-1.mts`. */

@@ -40,7 +40,15 @@ before(async () => {
   for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
   await build({
     absWorkingDir: installed.directory,
-    stdin: { contents: `export * from "./store.ts"; export * from "./device.ts";`, resolveDir: installed.directory },
+    stdin: {
+      contents: `export * from "./store.ts"; export * from "./device.ts"; export * from "./logout.ts";
+        export * as crdt from "quorate/crdt";
+        export { indexedDbStorage } from "quorate/process";
+        export { indexedDbDocumentStorage } from "quorate/documents";
+        export * as Y from "yjs";`,
+      resolveDir: installed.directory,
+    },
+    nodePaths: [path.join(ROOT, "node_modules")],
     outfile: "device.js",
     bundle: true,
     format: "esm",
@@ -60,6 +68,14 @@ after(async () => {
 /** Creates a new browser profile. Its tabs share one IndexedDB and the same broadcast channels. */
 async function newProfile(t: TestContext): Promise<BrowserContext> {
   const profile = await browser!.newContext({ viewport: { width: 400, height: 380 } });
+  t.after(() => profile.close());
+  return profile;
+}
+
+/** Opens a profile that keeps its data on disk, as a user's does. Chromium then stores large values in separate files. */
+async function diskProfile(t: TestContext, name: string): Promise<BrowserContext> {
+  const options = { executablePath: CHROMIUM, args: ["--no-sandbox"] };
+  const profile = await chromium.launchPersistentContext(path.join(installed.directory, name), options);
   t.after(() => profile.close());
   return profile;
 }
@@ -329,6 +345,116 @@ test("the CRDT guide's device sends nothing while its quota is used up, and relo
   await Promise.all([fresh.waitForEvent("load"), page.evaluate(`void indexedDB.deleteDatabase("quorate-crdt/todos")`)]);
 });
 
+/** An expression for 200 kB of text that stays large when the browser compresses it. */
+const LARGE_TEXT = "Array.from({ length: 10_000 }, Math.random).join()";
+
+test("large values in IndexedDB are read back every time", async (t) => {
+  const profile = await diskProfile(t, "large");
+  const page = await openDevice(profile);
+  await t.test("a replica of 10,000 items, in an open tab and in new ones", async () => {
+    await (
+      await openDevice(profile)
+    ).evaluate(`replica.mutate(({ todos }) => {
+      for (let i = 0; i < 10_000; i++) todos.push().title.set(crypto.randomUUID());
+    }); replica.saved()`);
+    const count = "replica.saved().then(() => replica.root.todos.length)";
+    assert.equal(await page.evaluate(count), 10_000);
+    for (let i = 0; i < 4; i++) assert.equal(await (await openDevice(profile)).evaluate(count), 10_000);
+  });
+  await t.test("a member's log", async () => {
+    const intact = await page.evaluate(`(async () => {
+      const [storage, text] = [indexedDbStorage("member"), ${LARGE_TEXT}];
+      await storage.open();
+      await storage.write(1, new TextEncoder().encode(text));
+      let intact = 0;
+      for (let i = 0; i < 10; i++)
+        for await (const [, block] of storage.read()) if (new TextDecoder().decode(block) === text) intact++;
+      return intact;
+    })()`);
+    assert.equal(intact, 10);
+  });
+  await t.test("a document that is edited while two loads compact it", async () => {
+    const isIntact = await page.evaluate(`(async () => {
+      const copy = await indexedDbDocumentStorage().open("notes");
+      const [written, loaded] = [new Y.Doc(), new Y.Doc()];
+      written.on("update", (update) => copy.add(update));
+      written.getText().insert(0, ${LARGE_TEXT});
+      for (let i = 0; i < 120; i++) written.getText().insert(i, "x");
+      await Promise.all([copy.load(), written.getText().insert(0, "y"), copy.load(), written.getText().insert(0, "z")]);
+      Y.applyUpdate(loaded, await copy.load());
+      return loaded.getText().toString() === written.getText().toString();
+    })()`);
+    assert.ok(isIntact);
+    assert.ok((await page.evaluate<number>(countUpdates("quorate-documents/notes"))) <= 3, "it was compacted");
+  });
+});
+
+test("a document's storage reports an update that IndexedDB could not commit", async (t) => {
+  const profile = await newProfile(t);
+  const session = await profile.newCDPSession(await profile.newPage());
+  await session.send("Storage.overrideQuotaForOrigin", { origin: `http://${host}:8000`, quotaSize: 100_000 });
+  const add = `indexedDbDocumentStorage().open("notes").then((copy) => copy.add(new TextEncoder().encode(${LARGE_TEXT}.repeat(5))))`;
+  await assert.rejects((await openDevice(profile)).evaluate(add), /quota/i);
+});
+
+test("the catch-ups in IndexedDB add little to the work of a tab that opens or wakes with 10,000 items", async (t) => {
+  const page = await openDevice(await newProfile(t));
+  // The state is made of maps, so the number of loops over a map measures the work without a clock.
+  const [withOne, withAll, isEqual] = await page.evaluate<[number, number, boolean]>(`(async () => {
+    const schema = crdt.list(crdt.map({ title: crdt.lww.string }));
+    const server = new crdt.Replica(schema, "server");
+    server.mutate((items) => { for (let i = 0; i < 10_000; i++) items.push().title.set("item " + i); });
+    let stored = await crdt.openStoredReplica(schema, "board");
+    stored.merge(server.encode());
+    await stored.saved();
+    // Like a tab that was frozen, this replica finds all the catch-ups in the log at once.
+    const behind = await crdt.openStoredReplica(schema, "board");
+    const loopsAfter = async (catchUps) => {
+      for (let i = 0; i < catchUps; i++) {
+        server.mutate((items) => (i % 2 ? items.remove(i) : items.at(i).title.set("changed")));
+        stored.merge(server.encode(stored.version));
+      }
+      let loops = 0;
+      Map.prototype[Symbol.iterator] = function () { loops++; return this.entries(); };
+      await stored.close();
+      await behind.saved();
+      stored = await crdt.openStoredReplica(schema, "board");
+      Map.prototype[Symbol.iterator] = Map.prototype.entries;
+      return loops;
+    };
+    const [withOne, withAll] = [await loopsAfter(1), await loopsAfter(100)];
+    return [withOne, withAll, new Set([stored, behind, server].map(({ value }) => JSON.stringify(value))).size === 1];
+  })()`);
+  assert.ok(isEqual);
+  assert.ok(withAll < 2 * withOne, `${withAll} loops, and ${withOne} after one catch-up`);
+});
+
+test("a stored replica calls onFatal if its connection to IndexedDB was closed without an event", async (t) => {
+  const page = await openDevice(await newProfile(t));
+  await page.evaluate(`const { transaction } = IDBDatabase.prototype;
+    IDBDatabase.prototype.transaction = function (...all) { return transaction.apply((window.database = this), all); };
+    replica.saved()`);
+  await Promise.all([page.waitForEvent("load"), page.evaluate(`database.close(); ${ADD_ITEM}`)]);
+});
+
+test("the CRDT guide's logout ends the session before any tab reloads, and empties IndexedDB", async (t) => {
+  const profile = await newProfile(t);
+  const [page, other] = [await openDevice(profile), await openDevice(profile)];
+  await page.evaluate(`${ADD_ITEM}; replica.saved()`);
+  const requests: string[] = [];
+  page.on("request", (request) => requests.push(new URL(request.url()).pathname));
+  let wasOtherOpen = false;
+  await page.route("**/login", (route) => route.fulfill({ body: "Log in" }));
+  await page.route("**/logout", async (route) => {
+    wasOtherOpen = await other.evaluate<boolean>("replica.saved().then(() => true)").catch(() => false);
+    await route.fulfill({ body: "" });
+  });
+  await Promise.all([page.waitForEvent("load"), other.waitForEvent("load"), page.evaluate("void logOut()")]);
+  assert.deepEqual(requests, ["/logout", "/login"]);
+  assert.ok(wasOtherOpen);
+  assert.deepEqual(await page.evaluate("indexedDB.databases()"), []);
+});
+
 /** Adds items until `isOver` is set, and passes their titles to `confirmSaved`. The titles are long, to cause compactions. */
 const KEEP_ADDING = `void (window.adding = (async () => {
   while (!window.isOver) {
@@ -339,15 +465,16 @@ const KEEP_ADDING = `void (window.adding = (async () => {
   }
 })())`;
 const TITLES = "replica.saved().then(() => replica.value.todos.map(({ title }) => title.trim()))";
-const COUNT_UPDATES = `new Promise((resolve) => indexedDB.open("quorate-crdt/todos").onsuccess = ({ target }) =>
-  target.result.transaction("updates").objectStore("updates").count().onsuccess = ({ target }) => resolve(target.result))`;
+
+function countUpdates(database: string): string {
+  return `new Promise((resolve) => indexedDB.open("${database}").onsuccess = ({ target }) =>
+    target.result.transaction("updates").objectStore("updates").count().onsuccess = ({ target }) => resolve(target.result))`;
+}
 
 test("a stored replica loses no saved edit while its tabs crash, close and hang, and the browser is killed", async (t) => {
   const confirmed: string[] = [];
   const launch = async (): Promise<BrowserContext> => {
-    const options = { executablePath: CHROMIUM, args: ["--no-sandbox"] };
-    const launched = await chromium.launchPersistentContext(path.join(installed.directory, "profile"), options);
-    t.after(() => launched.close());
+    const launched = await diskProfile(t, "profile");
     await launched.exposeFunction("confirmSaved", (titles: string[]) => confirmed.push(...titles));
     return launched;
   };
@@ -392,7 +519,10 @@ test("a stored replica loses no saved edit while its tabs crash, close and hang,
     [],
   );
   assert.equal(await reader.evaluate("replica.version.size"), 3, "nine tabs have shared three actors");
-  assert.ok((await reader.evaluate<number>(COUNT_UPDATES)) < titles.length, "the log was compacted");
+  assert.ok(
+    (await reader.evaluate<number>(countUpdates("quorate-crdt/todos"))) < titles.length,
+    "the log was compacted",
+  );
 });
 
 test("the CRDT guide's server sends heartbeats, which keep an idle device connected", async (t) => {
