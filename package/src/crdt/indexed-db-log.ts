@@ -48,7 +48,7 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
       // Tell the other tabs twice. This tab may be closed before the commit, but the first message may overtake the write.
       if (isWrite) tellTabs();
       const [unread, keys, ...added] = await transaction.catch((error: unknown) => {
-        if (!isConnected(database, UPDATES)) reportLoss?.();
+        if (!isConnected(database)) reportLoss?.();
         throw error;
       });
       if (isWrite) tellTabs();

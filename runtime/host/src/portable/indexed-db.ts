@@ -26,7 +26,7 @@ type Results<Requests extends readonly Request<unknown>[]> = { [I in keyof Reque
 export interface Database {
   readonly name: string;
   createObjectStore(name: string, options: object): void;
-  transaction(store: string, mode: Mode, options: object): Transaction;
+  transaction(stores: string | readonly string[], mode: Mode, options: object): Transaction;
   addEventListener(type: "versionchange" | "close", listener: () => void): void;
   close(): void;
 }
@@ -72,13 +72,15 @@ export function openDatabase(name: string, stores: readonly string[], storeOptio
 }
 
 /** Whether a connection still accepts transactions. A browser may close one without the `close` event. */
-export function isConnected(database: Database, store: string): boolean {
+export function isConnected(database: Database): boolean {
   try {
-    database.transaction(store, "readonly", {});
-    return true;
-  } catch {
-    return false;
+    // A transaction without stores is always refused, but a closed connection gives another error. A real one would make
+    // the next write wait, and Chromium does not name a full quota as the cause if a waiting write fails.
+    database.transaction([], "readonly", {});
+  } catch (error) {
+    if (asError(error).name === "InvalidStateError") return false;
   }
+  return true;
 }
 
 /**
