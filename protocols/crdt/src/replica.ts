@@ -18,20 +18,20 @@ import { type CausalContext, CausalContext as Context } from "./causal/context.t
 import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
-import { join, Leaf, type Node, type Store } from "./causal/stores.ts";
-import { changesSince, recordRemovals } from "./catch-up.ts";
+import { join, Leaf, type Node, purge, type Store } from "./causal/stores.ts";
+import { changesSince, deferSearch, recordRemovals } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
-import { Audience, type ChangeListener, type Connection } from "./observe/audience.ts";
-import { wellFormed } from "./values.ts";
+import { Audience, type ChangeListener, type Connection, type UpdateListener } from "./observe/audience.ts";
+import { checkActor } from "./values.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
 /** Limits for received changes. */
 export interface Limits {
   /**
-   * Maximum number of actors, including past ones, each of which has an entry in every full state. It can be at most
-   * 65,536.
+   * Maximum number of actors that have ever edited, each of which has an entry in every full state. It includes this
+   * replica's own actor from its first edit on. The default, 65,535, is also the highest value.
    */
   readonly actors: number;
   /** Maximum number of gaps. A gap arises when an actor's dots are merged before earlier ones. */
@@ -44,7 +44,15 @@ export interface Limits {
   readonly aheadMs: number;
 }
 
-export const LIMITS: Limits = Object.freeze({ actors: 16_384, gaps: 4_096, aheadCounters: 2 ** 32, aheadMs: 60_000 });
+/** One index stays free, so that a new actor can load a state that has reached this limit. */
+const MAX_ACTORS = INDEXES - 1;
+
+export const LIMITS: Limits = Object.freeze({
+  actors: MAX_ACTORS,
+  gaps: 4_096,
+  aheadCounters: 2 ** 32,
+  aheadMs: 60_000,
+});
 
 /**
  * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
@@ -71,14 +79,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    if (typeof actor !== "string" || actor === "" || wellFormed(actor) !== actor) {
-      throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
-    }
+    checkActor(actor);
     if (typeof (type as Partial<AnyType> | undefined)?.read !== "function") {
       throw new TypeError(`the type is ${shownValue(type)}, but must be a schema, such as counter or map({ … })`);
     }
     this.limits = withDefaults(LIMITS, limits, {}, "limits");
-    checkWholeNumber("limits.actors", limits.actors, 1, INDEXES);
+    checkWholeNumber("limits.actors", limits.actors, 1, MAX_ACTORS);
     for (const [name, limit] of Object.entries(limits)) {
       if (limit < 0) throw new RangeError(`limits.${name} is ${limit}, but must not be negative`);
     }
@@ -92,19 +98,27 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    *
    * @param actor - Normally a new one. The original actor is safe only if the bytes hold every edit that it has ever
    *   sent. Otherwise new edits get the numbers of the lost ones, and replicas can differ for good without an error.
+   * @param saved - The result of `encode`, or an array of that and the later updates from `onUpdate`, in their order.
+   * @param limits - The limits for later changes. They do not apply to `saved`, so whatever was saved can be loaded.
    * @throws CrdtError `wrongType` if a field has another type in the bytes, `malformed` if they are damaged, and `gap`
    *   if they hold only the changes since some version.
    */
   static decode<Value, Handle>(
     type: Type<Value, Handle>,
     actor: Actor,
-    bytes: Uint8Array,
+    saved: Uint8Array | readonly Uint8Array[],
     limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    const incoming = replica.read(bytes);
-    replica.checkReached(incoming.after);
-    replica.take(incoming);
+    const removed = new Context();
+    for (const [i, bytes] of [saved].flat().entries()) {
+      const incoming = replica.read(bytes);
+      replica.checkReached(incoming.after);
+      // The first update meets an empty state, so it has nothing to search.
+      if (i > 0) deferSearch(incoming, removed);
+      replica.take(incoming);
+    }
+    replica.purge(removed);
     replica.state.markPublished();
     return replica;
   }
@@ -138,7 +152,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   mutate(edit: (handle: Handle) => void, wallMs: number = 0): void {
-    this.state.begin(wallMs);
+    this.begin(wallMs);
     try {
       edit(this.root);
     } finally {
@@ -186,13 +200,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
    * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
    *
+   * @param bytes - One update, or an array of them in their order. A result of `encode` that overwrites or removes
+   *   something takes a pass over the whole state, but those in an array share one pass, and one call of each observer.
    * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
-   * @throws CrdtError if the bytes cannot be merged. The replica is then unchanged.
+   * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay merged.
    */
-  merge(bytes: Uint8Array | undefined, wallMs?: number): boolean {
-    if (bytes === undefined || !this.join(bytes, wallMs)) return false;
-    this.audience?.merged(bytes);
-    return true;
+  merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
+    if (bytes === undefined) return false;
+    const updates: readonly Uint8Array[] = Array.isArray(bytes) ? bytes : [bytes];
+    const removed = updates.length > 1 ? new Context() : undefined;
+    const merged: Uint8Array[] = [];
+    try {
+      for (const update of updates) if (this.join(update, wallMs, removed)) merged.push(update);
+    } finally {
+      if (removed !== undefined) this.purge(removed);
+      if (merged.length > 0) this.audience?.merged(merged);
+    }
+    return merged.length > 0;
   }
 
   /**
@@ -209,6 +233,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     refuseOptions(more, "to remove the listener, call the function that this call returns");
     checkFunction("listener", listener);
     return this.openAudience().observe(listener);
+  }
+
+  /**
+   * Calls `listener` with the bytes of each edit, and of each merge that brings something new. Append them to your
+   * storage instead of saving the whole state each time, and pass them all to `Replica.decode` to load the replica.
+   *
+   * It works beside `sync`. Like `sync`, it calls `delta` itself, so do not call that too.
+   *
+   * @returns a function that removes the listener.
+   * @example
+   * const saved = [replica.encode()];
+   * replica.onUpdate((update) => saved.push(update));
+   */
+  onUpdate(listener: UpdateListener, ...more: never[]): () => void {
+    refuseOptions(more, "to remove the listener, call the function that this call returns");
+    checkFunction("listener", listener);
+    return this.openAudience().onUpdate(listener);
   }
 
   /**
@@ -243,7 +284,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       quiet: frontier.includes(state.version) && this.gaps === 0,
     };
     const { version } = state;
-    state.begin(0);
+    this.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     const edited = state.end();
     // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
@@ -258,6 +299,17 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     return new Cursor(this.state, this.type);
   }
 
+  /** Begins a change, unless it would add this replica's actor to a state that has no room for another. */
+  private begin(wallMs: number): void {
+    const { state, limits } = this;
+    if (!this.hasEdited && state.actors.length > limits.actors) throw tooManyActors(limits.actors);
+    state.begin(wallMs);
+  }
+
+  private get hasEdited(): boolean {
+    return this.state.context.highest(0) > 0;
+  }
+
   private openAudience(): Audience {
     return (this.audience ??= new Audience(this.type, this.state, {
       delta: () => this.delta(),
@@ -266,8 +318,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     }));
   }
 
-  /** Merges without telling listeners and connections. */
-  private join(bytes: Uint8Array, wallMs: number | undefined): boolean {
+  /** Merges without telling listeners and connections. If the caller passes `removed`, it must call {@link purge}. */
+  private join(bytes: Uint8Array, wallMs: number | undefined, removed?: CausalContext): boolean {
     const before = this.state.actors.length;
     try {
       const incoming = this.read(bytes);
@@ -276,7 +328,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
         this.state.uninternAfter(before);
         return false;
       }
+      const { length } = this.state.actors;
+      const editors = this.hasEdited ? length : length - 1;
+      if (length > before && editors > this.limits.actors) throw tooManyActors(this.limits.actors);
       this.check(incoming, wallMs);
+      if (removed !== undefined) deferSearch(incoming, removed);
       this.take(incoming);
       return true;
     } catch (error) {
@@ -287,10 +343,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   private read(bytes: Uint8Array): Incoming {
     return read(bytes, this.stored, (actor) => {
-      const full = this.state.actors.length >= this.limits.actors;
-      if (full && !this.state.indexes.has(actor)) {
-        throw new CrdtError("tooManyActors", `more than ${this.limits.actors} actors`);
-      }
+      if (this.state.actors.length === INDEXES && !this.state.indexes.has(actor)) throw tooManyActors(MAX_ACTORS);
       return this.state.intern(actor);
     });
   }
@@ -304,6 +357,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.context.merge(context);
     state.taken.merge(taken);
     state.witness(written);
+  }
+
+  /** Removes the dots that `deferSearch` has collected. */
+  private purge(removed: CausalContext): void {
+    if (removed.size > 0) purge(this.state.root, removed);
   }
 
   /** Validates everything before anything is merged. */
@@ -338,6 +396,13 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       "these bytes build on changes that this replica lacks; merge the sender's encode(version) for this replica's version instead",
     );
   }
+}
+
+function tooManyActors(limit: number): CrdtError {
+  return new CrdtError(
+    "tooManyActors",
+    `at most ${limit} actors can edit one value; continue with an earlier actor, or copy the value into a new replica`,
+  );
 }
 
 /** Whether the union of two contexts has more gaps than the limit. */

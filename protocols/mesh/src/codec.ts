@@ -87,19 +87,22 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
   changes: [6, { changes: changesCodec, isComplete: bool }],
-  offer: [7, {}],
+  offer: [7, { gaps: option(list(dotCodec)) }],
   want: [19, {}],
-  pull: [8, { id: uint, offset: uint }],
-  piece: [9, { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows }],
+  pull: [8, { id: uint, offset: uint, isRetry: bool }],
+  piece: [
+    9,
+    { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows, endsRun: bool },
+  ],
   confirm: [10, { dot: dotCodec, mustFetch: bool }],
   confirmed: [11, { dot: dotCodec }],
 });
 
 export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
-  // The tags 1 to 3 belonged to an earlier format. They stay unused, so that its records are rejected.
-  changes: [6, { changes: changesCodec }],
+  // The tags 1 to 3, 6 and 8 belonged to earlier formats. They stay unused, so that their records are rejected.
+  changes: [10, { changes: changesCodec }],
   state: [7, {}],
-  rows: [8, { rows }],
+  rows: [11, { rows }],
   merge: [9, { header, isJoin: bool, changes: changesCodec }],
   prune: [4, { generation }],
   progress: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],

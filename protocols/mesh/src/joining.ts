@@ -50,6 +50,11 @@ export class Joining {
     return this.requests.length > 0;
   }
 
+  /** The advertised addresses of the seeds whose data this member still lacks. */
+  get sources(): readonly NodeId[] {
+    return [...this.goals.keys()];
+  }
+
   start(ctx: Ctx, id: RequestId, seeds: readonly NodeId[]): void {
     if (this.requests.push(id) > 1) return;
     for (const seed of seeds) if (seed !== ctx.self) this.unanswered.add(seed);
@@ -94,6 +99,12 @@ export class Joining {
     this.source = undefined;
   }
 
+  /** Greets the seeds whose answers the join is waiting for. */
+  ask(ctx: Ctx): void {
+    const failed = this.found === "members" ? [] : this.failures.keys();
+    for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
+  }
+
   /** Takes the next steps of the join, and answers its requests if it is complete. */
   settle(ctx: Ctx, replica: Replica, membership: Membership, antiEntropy: AntiEntropy): void {
     if (!this.isActive) return;
@@ -124,11 +135,6 @@ export class Joining {
 
   protected hasHeardEnough(unanswered: number): boolean {
     return unanswered === 0;
-  }
-
-  private ask(ctx: Ctx): void {
-    const failed = this.found === "members" ? [] : this.failures.keys();
-    for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
   }
 
   /**

@@ -99,9 +99,9 @@ export class NamedValue {
 
   /** Whether a read would find anything. A presence entry counts only while the member that tracks it is reachable. */
   get hasData(): boolean {
-    const { members } = this.member.node;
-    const isListed = typeOf(this.collection) === "presence" ? (actor: string) => members.has(actor) : undefined;
-    return this.store.has(this.collection, Date.now(), isListed);
+    const { store, collection } = this;
+    if (typeOf(collection) !== "presence") return store.has(collection, Date.now());
+    return store.hasTracked(collection, this.member.node.members.keys(), Date.now());
   }
 
   /** The keys that have not expired, sorted. */
@@ -287,10 +287,12 @@ export class MeshRegister<T = Json> {
 
   /**
    * Copies of the register's current values (its siblings), in the same order on all members. The list is empty before
-   * the first write, and has several values after concurrent writes.
+   * the first write. After concurrent writes it has several values, and the latest by its writer's clock comes first.
    */
   get values(): T[] {
-    return byWriter(this.place.at("")).map(({ value }) => JSON.parse(value) as T);
+    // The cast is safe because `set` stores each value together with its time.
+    const siblings = byWriter(this.place.at("")).map(({ value }) => JSON.parse(value) as [writtenMs: number, value: T]);
+    return siblings.toSorted(([a], [b]) => b - a).map(([, value]) => value);
   }
 
   /**
@@ -310,7 +312,7 @@ export class MeshRegister<T = Json> {
    * cart.set(Object.assign({}, ...cart.values, { pens: 3 }));
    */
   set(value: T, options?: MeshWriteOptions): void {
-    this.place.write("", this.place.encode(value), options);
+    this.place.write("", `[${Date.now()},${this.place.encode(value)}]`, options);
   }
 
   /**
@@ -345,7 +347,12 @@ export class MeshPresence<T = Json> {
 
   /** All entries, sorted by key. A key that several members track appears once for each of them. */
   get list(): Tracked<T>[] {
-    return this.place.keys.flatMap((key) => this.get(key));
+    const { store, member, collection } = this.place;
+    const keys = new Set<string>();
+    for (const actor of member.node.members.keys()) {
+      for (const key of store.trackedBy(actor).get(collection) ?? []) keys.add(key);
+    }
+    return [...keys].toSorted().flatMap((key) => this.get(key));
   }
 
   /**

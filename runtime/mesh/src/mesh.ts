@@ -1,6 +1,15 @@
 import { EventEmitter } from "node:events";
 
-import { atMost, type CallOptions, checkCall, type CloseOptions, closeTimeout, notify, waitFor } from "@quorate/calls";
+import {
+  atMost,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  notify,
+  QuorateError,
+  waitFor,
+} from "@quorate/calls";
 import { publicError } from "@quorate/host/public-error";
 import { checkWholeNumber, didYouMean, refuseOptions } from "@quorate/kernel";
 import {
@@ -143,7 +152,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * starts alone.
    * @typeParam Messages - The type of each topic's messages, such as `{ news: { title: string } }`. The compiler then checks
    *   `publish` and `subscribe`. Nothing is checked at run time. By default, any topic is allowed, and messages are `unknown`.
-   * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
+   * @throws TypeError or RangeError for invalid options. MeshError `wrongSecret` if a seed has another secret, or
+   *   `unreachable` if a seed that this member reaches cannot connect back to it, and no running member has answered. QuorateError
    *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
    *   within `timeoutMs` (by default 30 s), or `cancelled`.
    *   The port and the directory are then free again.
@@ -166,7 +176,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
       // Let the start finish first, because it may yet open the port or the directory.
       await started.catch(() => {});
       await mesh.member.stop().catch(() => {});
-      throw publicError(error);
+      throw publicError(withSources(error, mesh.member.node.joining.sources));
     }
     setImmediate(() => {
       for (const emit of mesh.backlog!) queueMicrotask(emit);
@@ -175,7 +185,10 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     return mesh;
   }
 
-  /** The `host:port` at which other members reach this one. They can use it as a seed. */
+  /**
+   * The `host:port` at which other members reach this one. They can use it as a seed. If this member has started alone,
+   * and neither its options nor its seeds name its address, the host may change once, when it first meets another member.
+   */
   get address(): string {
     return this.member.address;
   }
@@ -378,16 +391,28 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (response.failures.length > 0) this.reportSeeds(response.found, response.failures);
   }
 
-  /** @throws MeshError `wrongSecret` if that is why a seed has failed. */
+  /** @throws MeshError `wrongSecret` or `unreachable` if that is why a seed has failed. */
   private reportSeeds(found: Found, failures: readonly SeedFailure[]): void {
     // A seed that accepts our secret but connects with another one only seems silent, because we refuse its answer. A
     // stranger can cause the same warning, so it counts only if no member of the mesh has answered.
     const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
     const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
     if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
-    const seeds = failures
-      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
-      .join(", ");
+    const faults = new Map(this.member.seedFaults);
+    for (const { address } of failures) {
+      const fault = this.member.connectBackFault(address);
+      if (fault === undefined) continue;
+      const problem = `cannot connect back to ${this.address} (${fault})`;
+      faults.set(address, `it ${problem}`);
+      // A running member's answer shows that our address works, and one faulty seed must not keep every newcomer out.
+      if (found === "members") continue;
+      throw new MeshError(
+        "unreachable",
+        `this member reaches the seed ${address}, but the seed ${problem}. ` +
+          "Open that port in the firewall, or set listen and advertise so that the address leads to this member",
+      );
+    }
+    const seeds = failures.map(({ address, reason }) => `${address}: ${faults.get(address) ?? reason}`).join(", ");
     const message =
       found === "nobody"
         ? `no seed has answered (${seeds}); this member is alone until one does`
@@ -478,6 +503,14 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   /**
+   * Whether this member has found that its clock is far from another member's.
+   * @internal
+   */
+  get hasClockSkew(): boolean {
+    return this.member.node.clockCheck.hasSkew;
+  }
+
+  /**
    * Makes `close` wait, within its timeout, until the returned function is called.
    * @internal
    */
@@ -500,11 +533,11 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   /**
-   * Publishes a message that somebody is waiting for, without pacing. `to` is the address of the only member that needs it.
+   * Sends a message that only the member at the address `to` needs. It may be lost if the connection breaks.
    * @internal
    */
-  express(topic: string, message: Uint8Array, to?: string): void {
-    this.member.write({ type: "express", to, ...publicationOf(topic, message) });
+  tell(to: string, topic: string, message: Uint8Array): void {
+    this.member.write({ type: "tell", to, ...publicationOf(topic, message) });
   }
 
   /** @internal */
@@ -518,6 +551,17 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);
   }
+}
+
+/** Adds to a join's timeout the addresses from which data was expected, because they may differ from the seeds. */
+function withSources(error: unknown, sources: readonly string[]): unknown {
+  if (!(error instanceof QuorateError) || error.code !== "unavailable" || sources.length === 0) return error;
+  const advice = "If this member cannot reach such an address, set advertise on that seed";
+  return new QuorateError(
+    "unavailable",
+    `${error.summary}. The seeds that have it advertise ${sources.join(", ")}. ${advice}`,
+    "never",
+  );
 }
 
 function clockWarning(aheadMs: number): Warning {
