@@ -120,7 +120,7 @@ test("a value that could not be loaded again is refused when it is written", () 
   const saved = replica.encode();
   const edits: readonly ((handle: HandleOf<typeof type>) => unknown)[] = [
     ({ json }) => json.set(nested(65)),
-    ({ json }) => json.set({ due: undefined } as never),
+    ({ json }) => json.set({ due: [undefined] } as never),
     ({ json }) => json.set(Array<Json>(1)),
     ({ ids }) => ids.add("seven" as never),
     ({ price }) => price.set(1n as never),

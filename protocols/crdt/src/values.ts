@@ -130,7 +130,7 @@ const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[
  * replicas decode.
  */
 export function wellFormed(value: string): string {
-  return value.replaceAll(LONE_SURROGATE, "\ufffd");
+  return checked("string", value).replaceAll(LONE_SURROGATE, "\ufffd");
 }
 
 /** @throws TypeError unless an actor's name can be saved and loaded again. */
@@ -139,19 +139,35 @@ export function checkActor(actor: string): void {
   throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
 }
 
-function normalJson(value: Json, depth: number = MAX_NESTING): Json {
-  if (depth === 0) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
+/**
+ * Checks a whole value, and returns a frozen copy. Like `JSON.stringify`, it omits properties that are `undefined`.
+ * @param depth - How many levels the value may have. A plain value has one.
+ * @throws TypeError if a part of the value is not JSON, and RangeError if it has too many levels or a cycle.
+ */
+export function normalJson(value: Json, depth: number = MAX_NESTING): Json {
+  if (depth <= 0) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
   if (typeof value === "string") return wellFormed(value);
   if (value === null || typeof value === "number" || typeof value === "boolean") return value;
   if (typeof value !== "object") throw new TypeError(`${shownValue(value)} is not a JSON value`);
   // Unlike `map`, `Array.from` also visits the holes of an array.
   if (isArray(value)) return Object.freeze(Array.from(value, (element) => normalJson(element, depth - 1)));
-  const entries = Object.entries(value).map(([key, entry]) => [wellFormed(key), normalJson(entry, depth - 1)]);
+  // A Date, Map or Set does not keep its content in properties, so it would be stored as an empty object.
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind !== "Object") throw new TypeError(`an object of type ${kind} is not a JSON value; convert it first`);
+  const entries = Object.entries<Json | undefined>(value)
+    .filter(([, entry]) => entry !== undefined)
+    .map(([key, entry]) => [wellFormed(key), normalJson(entry!, depth - 1)]);
   return Object.freeze(Object.fromEntries(entries) as { readonly [key: string]: Json });
 }
 
+/** @throws RangeError unless `index` is an integer from 0 to `last`. */
+export function checkIndex(index: number, last: number): void {
+  if (Number.isInteger(index) && index >= 0 && index <= last) return;
+  throw new RangeError(`the index is out of range: ${shownValue(index)} is not an integer from 0 to ${last}`);
+}
+
 /** Returns a value after checking its type, because a caller without types may pass anything. */
-function checked<T>(type: "number" | "boolean", value: T): T {
+function checked<T>(type: "string" | "number" | "boolean", value: T): T {
   if (typeof value !== type) throw new TypeError(`the value is ${shownValue(value)}, but must be a ${type}`);
   return value;
 }

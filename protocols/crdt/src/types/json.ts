@@ -9,10 +9,12 @@
  * plain values the last writer wins.
  */
 
+import { shownValue } from "@quorate/kernel";
+
 import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Key, type Node, type Store } from "../causal/stores.ts";
-import { isArray, type Json, MAX_NESTING } from "../values.ts";
+import { isArray, type Json, MAX_NESTING, normalJson } from "../values.ts";
 import { list, type ListHandle, type ListType } from "./list.ts";
 import { mapOf, type MapOfHandle, type MapOfType } from "./map.ts";
 import { lww, type RegisterHandle } from "./register.ts";
@@ -88,40 +90,61 @@ export function shownPart(store: Store | undefined, state: State): readonly [Any
   return [jsonDocument.child(key), (store as Node | undefined)?.children.get(key)];
 }
 
+/** Checks a path, because a caller without types may pass anything, such as an ID that is `undefined`. */
+function checkPath(path: Path): void {
+  if (!Array.isArray(path)) throw new TypeError(`the path is ${shownValue(path)}, but must be an array`);
+  for (const key of path) {
+    if (typeof key === "string" || typeof key === "number") continue;
+    throw new TypeError(`the path contains ${shownValue(key)}, but must consist of strings and indexes`);
+  }
+}
+
 class JsonHandle extends Handle<Json | undefined> {
   /** The value at a path, `undefined` if there is none. */
   get(path: Path): Json | undefined {
-    return this.find(path, false)?.value;
+    return this.find(path)?.value;
   }
 
-  /** Sets the value at a path. Missing objects on the path are created. */
+  /**
+   * Sets the value at a path. Missing objects on the path are created, and properties that are `undefined` are omitted.
+   * @throws TypeError if the value is not JSON, and RangeError if it is nested too deeply or an index on the path does
+   *   not exist. The document is then unchanged.
+   */
   set(path: Path, value: Json): void {
-    if (path.length >= MAX_NESTING) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
-    this.find(path, true)!.assign(value, MAX_NESTING - path.length);
+    checkPath(path);
+    const normal = normalJson(value, MAX_NESTING - path.length);
+    // Only objects are created on the way, so the path must already exist up to its last index.
+    const existing = path.findLastIndex((key) => typeof key === "number") + 1;
+    let target = this.find(path.slice(0, existing));
+    if (target === undefined) throw new RangeError("the index is out of range");
+    for (const key of path.slice(existing) as string[]) {
+      if (target.kind !== "object") target.become(OBJECT);
+      target = target.entries().at(key);
+    }
+    target.assign(normal);
   }
 
   /** Removes a value from its object or array. */
   remove(path: Path): void {
+    checkPath(path);
     if (path.length === 0) throw new RangeError("the document itself cannot be removed; set it instead");
-    const parent = this.find(path.slice(0, -1), false);
+    const parent = this.find(path.slice(0, -1));
     const key = path.at(-1)!;
     if (typeof key === "number") parent?.elements().remove(key);
     else parent?.entries().remove(key);
   }
 
-  /** Inserts a value before an index of an array. */
+  /** Inserts a value before an index of an array. It checks the value as `set` does. */
   insert(path: Path, index: number, value: Json): void {
-    const array = this.find(path, false);
+    const array = this.find(path);
     if (array?.kind !== "array") throw new TypeError("insert needs an array");
-    array
-      .elements()
-      .insert(index)
-      .assign(value, MAX_NESTING - path.length - 1);
+    const normal = normalJson(value, MAX_NESTING - path.length - 1);
+    array.elements().insert(index).assign(normal);
   }
 
   /** Moves an element of an array so that its new index is `to`. */
   move(path: Path, from: number, to: number): void {
-    const array = this.find(path, false);
+    const array = this.find(path);
     if (array?.kind !== "array") throw new TypeError("move needs an array");
     array.elements().move(from, to);
   }
@@ -130,44 +153,31 @@ class JsonHandle extends Handle<Json | undefined> {
     return kindOf(this.cursor.peek(), this.cursor.state);
   }
 
-  /** The handle at a path, `undefined` if there is none and `make` is false. */
-  private find(path: Path, make: boolean): JsonHandle | undefined {
-    const [key, ...rest] = path;
-    if (key === undefined) return this;
-    const part = typeof key === "number" ? this.element(key, make) : this.entry(key, make);
-    return part?.find(rest, make);
+  /** The handle at a path, `undefined` if there is none. */
+  private find(path: Path): JsonHandle | undefined {
+    checkPath(path);
+    return path.reduce<JsonHandle | undefined>((parent, key) => parent?.part(key), this);
   }
 
-  private element(index: number, make: boolean): JsonHandle | undefined {
+  private part(key: string | number): JsonHandle | undefined {
+    if (typeof key === "string")
+      return this.kind === "object" && this.entries().has(key) ? this.entries().at(key) : undefined;
     const array = this.elements();
-    const within = this.kind === "array" && index >= 0 && index < array.length;
-    if (make && !within) throw new RangeError("the index is out of range");
-    return within ? array.at(index) : undefined;
+    return this.kind === "array" && key >= 0 && key < array.length ? array.at(key) : undefined;
   }
 
-  private entry(key: string, make: boolean): JsonHandle | undefined {
-    if (make && this.kind !== "object") this.become(OBJECT);
-    const there = this.kind === "object" && (make || this.entries().has(key));
-    return there ? this.entries().at(key) : undefined;
-  }
-
-  private assign(value: Json, depth: number): void {
-    if (depth <= 0) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
+  /** Replaces the content. The value must come from `normalJson`, because an error halfway would lose the old content. */
+  private assign(value: Json): void {
     if (value === null || typeof value !== "object") {
       this.clearBut(PLAIN);
       return this.plain().set(value);
     }
     this.become(isArray(value) ? ARRAY : OBJECT);
     if (isArray(value)) {
-      for (const element of value)
-        this.elements()
-          .push()
-          .assign(element, depth - 1);
+      for (const element of value) this.elements().push().assign(element);
     } else {
       for (const [key, entry] of Object.entries(value)) {
-        this.entries()
-          .at(key)
-          .assign(entry, depth - 1);
+        this.entries().at(key).assign(entry);
       }
     }
   }

@@ -13,6 +13,7 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
 import { between, isPosition } from "../position.ts";
+import { checkIndex } from "../values.ts";
 import { datedCodec, lastOf } from "./register.ts";
 import { Sequence } from "./sequence.ts";
 import {
@@ -124,7 +125,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
 
   /** Inserts a new element without content before the one at `index`, or at the end. */
   insert(index: number): HandleOf<T> {
-    if (!(index >= 0 && index <= this.length)) throw new RangeError("the index of an insertion is out of range");
+    checkIndex(index, this.length);
     const place = this.placeFor(index);
     this.cursor.child(place).child(PRESENCE).add();
     return this.elementHandle(place);
@@ -141,7 +142,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   /** Moves the element at `from` so that its new index is `to`. */
   move(from: number, to: number): void {
     const key = this.keyAt(from);
-    if (!(to >= 0 && to < this.length)) throw new RangeError("the index of a move is out of range");
+    checkIndex(to, this.length - 1);
     if (from === to) return;
     const place = this.placeFor(to > from ? to + 1 : to);
     const written = this.cursor.state.wallTime();

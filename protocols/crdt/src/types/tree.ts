@@ -17,6 +17,7 @@ import { type PackedDot } from "../causal/dots.ts";
 import { compareWritten, type State, type Written } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
 import { between } from "../position.ts";
+import { checkIndex } from "../values.ts";
 import { placeCodec } from "./list.ts";
 import {
   type AnyType,
@@ -180,7 +181,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     const { state } = this.cursor;
     const siblings = (outline.children.get(parent) ?? []).filter((one) => one !== node);
     const at = index ?? siblings.length;
-    if (!(at >= 0 && at <= siblings.length)) throw new RangeError("the index is out of range");
+    checkIndex(at, siblings.length);
     const place = between(
       outline.at.get(siblings[at - 1] ?? ROOT)?.place,
       outline.at.get(siblings[at] ?? ROOT)?.place,
