@@ -38,9 +38,7 @@ export class SharedText extends SharedType {
 
   /** A new text to be inserted into an array, a map or another text. */
   static draft(content: string | Delta = ""): Draft {
-    return new Draft(TEXT, "", (doc, branch) => {
-      fillText(new SharedText(doc, branch), content);
-    });
+    return textDraft(TEXT, content);
   }
 
   get length(): number {
@@ -87,8 +85,9 @@ export class SharedText extends SharedType {
       if (attributes === undefined && continueText(doc, list, index, whole)) return;
       if (list.marks === 0 && isBare(attributes)) typeText(doc, list, index, whole);
       else {
+        const checked = checkedAttributes(attributes);
         const cursor = this.cursorAt(index);
-        const wanted = checkedAttributes(attributes) ?? recordOf(cursor.attributes) ?? {};
+        const wanted = checked ?? recordOf(cursor.attributes) ?? {};
         typedTo(doc, cursor.insert(whole, wanted), cursor.position);
       }
     } finally {
@@ -113,9 +112,10 @@ export class SharedText extends SharedType {
    */
   embed(index: number, input: Input, attributes: Attributes = {}): void {
     const checked = checkedEmbed(input);
+    const wanted = checkedAttributes(attributes) ?? {};
     change(this, () => {
       checkIndex(index, this.length);
-      this.insertEmbed(this.cursorAt(index), checked, checkedAttributes(attributes) ?? {});
+      this.insertEmbed(this.cursorAt(index), checked, wanted);
     });
   }
 
@@ -244,10 +244,21 @@ export class SharedText extends SharedType {
   }
 }
 
-/** Fills a new text with the content of its draft. */
-export function fillText(text: SharedText, content: string | Delta): void {
-  if (typeof content === "string") text.insert(0, content);
-  else text.applyDelta(content);
+/**
+ * Returns a draft of a text or an XML text. It checks and copies the content now, because by the time that a draft is
+ * filled, it has already replaced the old value.
+ */
+export function textDraft(kind: number, content: string | Delta): Draft {
+  if (typeof content === "string")
+    return new Draft(kind, "", (doc, branch) => new SharedText(doc, branch).insert(0, content));
+  checkDelta(content, 0);
+  const inserts = content
+    .filter((step) => "insert" in step)
+    .map(({ insert, attributes }) => ({
+      insert: checkedEmbed(insert) as typeof insert,
+      attributes: checkedAttributes(attributes) ?? {},
+    }));
+  return new Draft(kind, "", (doc, branch) => new SharedText(doc, branch).applyDelta(inserts));
 }
 
 function isBare(attributes: Attributes | undefined): boolean {

@@ -7,7 +7,7 @@ import { xmlSource } from "./json.ts";
 import { getKey, hasKey, keysOf, removeKey, setKey } from "./keys.ts";
 import { SharedList } from "./list.ts";
 import { SharedKeys } from "./map.ts";
-import { fillText, SharedText } from "./text.ts";
+import { SharedText, textDraft } from "./text.ts";
 import { type Output } from "./view.ts";
 
 /**
@@ -22,8 +22,9 @@ export class XmlFragment extends SharedList<Draft> {
   static readonly kind: number = XML_FRAGMENT;
 
   static draft(nodes: readonly Draft[] = []): Draft {
+    const children = checkedNodes(nodes);
     return new Draft(XML_FRAGMENT, "", (doc, branch) => {
-      if (nodes.length > 0) new XmlFragment(doc, branch).insert(0, nodes);
+      if (children.length > 0) new XmlFragment(doc, branch).insert(0, children);
     });
   }
 
@@ -50,10 +51,11 @@ export class XmlElement extends SharedList<Draft> {
 
   static draft(name: string, attributes: Readonly<Record<string, Input>> = {}, nodes: readonly Draft[] = []): Draft {
     const copies = Object.entries(attributes).map(([key, input]) => [key, copyOfInput(input)] as const);
+    const children = checkedNodes(nodes);
     return new Draft(XML_ELEMENT, name, (doc, branch) => {
       const element = new XmlElement(doc, branch);
       for (const [key, input] of copies) element.setAttribute(key, input);
-      if (nodes.length > 0) element.insert(0, nodes);
+      if (children.length > 0) element.insert(0, children);
     });
   }
 
@@ -101,9 +103,7 @@ export class XmlText extends SharedText {
   static override readonly kind: number = XML_TEXT;
 
   static override draft(content: string | Delta = ""): Draft {
-    return new Draft(XML_TEXT, "", (doc, branch) => {
-      fillText(new XmlText(doc, branch), content);
-    });
+    return textDraft(XML_TEXT, content);
   }
 
   override toJSON(): string {
@@ -122,4 +122,9 @@ export class XmlHook extends SharedKeys {
   get name(): string {
     return this.branch.name;
   }
+}
+
+/** Checks a draft's children as `insert` would, so that inserting the draft cannot fail halfway. */
+function checkedNodes(nodes: readonly Draft[]): readonly Draft[] {
+  return nodes.map((node) => copyOfInput(node) as Draft);
 }
