@@ -160,7 +160,21 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     }
   }
 
+  /**
+   * Returns the local edits that have not been handed out yet, or `undefined` if there are none.
+   * @throws TypeError while the replica has an `onUpdate` listener or is connected by `sync`, because those take each
+   *   edit as it is made. Get the bytes from `onUpdate` instead, which can have any number of listeners.
+   */
   delta(): Uint8Array | undefined {
+    if (this.audience?.takesDeltas === true) {
+      throw new TypeError(
+        "delta cannot be used together with onUpdate or sync; send the bytes from an onUpdate listener instead",
+      );
+    }
+    return this.takeDelta();
+  }
+
+  private takeDelta(): Uint8Array | undefined {
     const { state } = this;
     const { touched, pending: context, made: taken, pendingWritten: written } = state;
     if (touched === undefined) return undefined;
@@ -239,7 +253,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Calls `listener` with the bytes of each edit, and of each merge that brings something new. Append them to your
    * storage instead of saving the whole state each time, and pass them all to `Replica.decode` to load the replica.
    *
-   * It works beside `sync`. Like `sync`, it calls `delta` itself, so do not call that too.
+   * It works beside `sync`. While there is a listener, `delta` throws.
    *
    * @returns a function that removes the listener.
    * @example
@@ -257,8 +271,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Both sides call `sync`. They first exchange what the other lacks, and then every change as it happens. Changes from
    * one connection are forwarded to the others, so a server needs one replica and one connection for each client.
    *
-   * If the channel breaks, close the connection and call `sync` again on the next channel. Connections call `delta`
-   * themselves, so do not use both on one replica.
+   * If the channel breaks, close the connection and call `sync` again on the next channel. While the replica is
+   * connected, `delta` throws.
    *
    * @param send - Sends a message to the other side. It is first called before `sync` returns, so it must not deliver
    *   the message synchronously. If it throws, so does the call that made the change, and the next message also carries
@@ -312,7 +326,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   private openAudience(): Audience {
     return (this.audience ??= new Audience(this.type, this.state, {
-      delta: () => this.delta(),
+      delta: () => this.takeDelta(),
       encode: (since) => this.encode(since),
       join: (bytes, wallMs) => this.join(bytes, wallMs),
     }));

@@ -189,3 +189,19 @@ test("a Blob from a WebSocket is rejected with the setting that avoids it", () =
   // @ts-expect-error The data of a WebSocket's event is untyped, so no compiler stops this in an application.
   assert.throws(() => connection.receive(new Blob([])), /binaryType/);
 });
+
+test("delta throws while an update listener or a connection takes the edits, and works again afterwards", () => {
+  const [here, there] = [new Replica(counter, "here"), new Replica(counter, "there")];
+  const refusal = { name: "TypeError", message: /together with onUpdate or sync/ };
+  const stop = here.onUpdate((update) => there.merge(update));
+  here.mutate((count) => count.increment());
+  assert.throws(() => here.delta(), refusal);
+  stop();
+  const connection = here.sync(() => {});
+  there.sync((version) => connection.receive(version));
+  assert.throws(() => here.delta(), refusal);
+  connection.close();
+  here.mutate((count) => count.increment());
+  there.merge(here.delta());
+  assert.equal(there.value, 2);
+});

@@ -113,9 +113,13 @@ export class Audience {
     };
   }
 
+  /** Whether each edit's delta goes to a connection or an update listener, so that none is left for `Replica.delta`. */
+  get takesDeltas(): boolean {
+    return this.peers.size > 0 || this.updateListeners.size > 0;
+  }
+
   edited(): void {
-    const needsBytes = this.peers.size > 0 || this.updateListeners.size > 0;
-    const delta = needsBytes ? this.source.delta() : undefined;
+    const delta = this.takesDeltas ? this.source.delta() : undefined;
     this.announce(true, delta === undefined ? [] : [delta], undefined);
   }
 
