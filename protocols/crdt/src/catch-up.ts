@@ -48,9 +48,9 @@ export function recordRemovals(state: State, { context, taken, unchanged }: Inco
 }
 
 /**
- * Spares the join of `incoming` its search for removed dots, and adds those dots to `removed`, which the caller must purge
- * afterwards. A catch-up does not say where its removed dots are (see `pathsTo`), so that search visits the whole state.
- * Many updates can share one search, because a removed dot never returns.
+ * Lets several updates share one search for the dots that they remove. A catch-up does not say where those dots are
+ * (see `pathsTo`), so joining it would visit the whole state. This function collects them in `removed` instead, and the
+ * caller must purge them after its last join. The delay is safe because a removed dot never returns.
  */
 export function deferSearch(incoming: Incoming, removed: CausalContext): void {
   const { store: root, context } = incoming;

@@ -90,7 +90,8 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   }
 
   /**
-   * Sends the queued changes, and then the `published` messages, which so follow the writes before them.
+   * Sends the queued changes, and then the `published` messages. The changes go first because a receiver may deliver a
+   * message only after the writes that its publisher made before it.
    * @param everyone - In a small mesh, the addresses of all other members.
    */
   release(ctx: Ctx, published: readonly MessageBatch[], everyone: readonly NodeId[] | undefined): void {
