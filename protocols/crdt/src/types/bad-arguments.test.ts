@@ -17,7 +17,7 @@ const PATHS = [[], ["list"], ["name", "first", 0], ["name", "first", null], Arra
 const ARGUMENTS = [...PLAIN, ...PATHS, cycle, { good: 1, bad: 1n }, [1, undefined]];
 
 function argumentLists(length: number): unknown[][] {
-  return length === 0 ? [[]] : argumentLists(length - 1).flatMap((rest) => ARGUMENTS.map((one) => [one, ...rest]));
+  return length === 0 ? [[]] : argumentLists(length - 1).flatMap((rest) => ARGUMENTS.map((one) => rest.concat([one])));
 }
 
 /** Calls each method with every combination of `ARGUMENTS`. `methods` gives each method's number of parameters. */
