@@ -69,7 +69,8 @@ before(async () => {
   await orders.query(`CREATE ROLE app LOGIN PASSWORD '${postgres.password}'`);
   await stock.query(`CREATE USER app IDENTIFIED BY '${mariadb.password}'`);
   await succeeds(node("node_modules/typescript/bin/tsc"));
-  await succeeds(node("dist/migrate.js", { ORDERS_ADMIN_URL, STOCK_ADMIN_URL }));
+  // Several instances may migrate at once.
+  await Promise.all([1, 2, 3, 4].map(() => succeeds(node("dist/migrate.js", { ORDERS_ADMIN_URL, STOCK_ADMIN_URL }))));
 
   // Another database stands in for the read replica. It has a row of its own, which shows where a query went.
   await orders.query("CREATE DATABASE replica");
@@ -81,7 +82,9 @@ before(async () => {
   const STOCK_URL = STOCK_ADMIN_URL.replace("//admin", "//app");
   const ORDERS_REPLICA_URL = ORDERS_URL.replace(/bank$/, "replica");
   for (const PORT of ["3000", "3001"]) {
-    instances.push(node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }));
+    instances.push(
+      node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT, NODE_ENV: "test" }),
+    );
   }
   for (const instance of instances) await instance.prints(/listening at/, COMMAND_MS);
 });

@@ -21,11 +21,6 @@ import {
 } from "./mariadb.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
-interface Committable {
-  query(text: string): Promise<unknown>;
-  commit(): Promise<unknown>;
-}
-
 const postgres = new PostgresServer();
 const { url, password } = postgres;
 const orders = new PostgresParticipant({ name: "orders", url, password, connections: 2 });
@@ -69,10 +64,13 @@ for (const [decider, other] of [
     await registerOrders();
     const id = manager.newTx();
     const tx = branchId(id, decider);
+    // Without a claim, recovery could take the prepared branch for a dead client's, and refuse the transaction.
+    const deciding = await { orders, stock }[decider].begin(id, limits);
+    await deciding.claim();
     const branch = await follow(tx);
     assert.match(await manager.server.acknowledge(tx), /needs no attention/);
     await branch.settle("aborted");
-    await decide(id, decider, other);
+    assert.equal(await deciding.commit([branchId(branchId(id, other), decider)]), "committed");
     assert.deepEqual(await listed(), [`${tx} committed ${other} contrary`]);
     assert.equal(await manager.server.acknowledge(tx), "");
     assert.deepEqual(await listed(), []);
@@ -84,8 +82,8 @@ for (const [decider, other] of [
     const tx = branchId(manager.newTx(-1), decider);
     // Fake a committed branch by writing only its marker row. A really prepared branch would be rolled back by
     // recovery.
-    const branch: Committable = await { orders, stock }[other].begin(manager.newTx(), limits);
-    await branch.query(
+    const branch = await { orders, stock }[other].begin(manager.newTx(), limits);
+    await branch.write(
       `INSERT INTO ${{ orders, stock }[other].schema}.branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
     );
     await branch.commit();
@@ -127,8 +125,7 @@ test(
     const branch = await prepared(tx);
     // Reset the session. That makes MariaDB lose the branch, just as it does when a commit arrives while the session is
     // closing.
-    const { held } = branch as unknown as { readonly held: { reset(): Promise<void> } };
-    await held.reset();
+    await new Promise((resolve) => Object(branch.link.real).reset(resolve));
     await decide(id, "orders", "stock");
     await until("the loss is listed", async () => {
       return (await listed()).join() === `${tx} committed stock contrary`;

@@ -1,0 +1,175 @@
+/** Entities that live longer than one attempt, in the ORMs that remember what they have saved. */
+
+import assert from "node:assert/strict";
+import { after, beforeEach, describe, test } from "node:test";
+
+import { EntitySchema, RequestContext } from "@mikro-orm/core";
+
+import { assertItems, CONFLICT, fail, FAILURE, NAMES, open, rows, setUp } from "./databases.js";
+import { runGuide } from "./guide.js";
+import { application } from "./orms.js";
+
+const counts = async (name = "stock") => (await rows(name, "SELECT n FROM shelves ORDER BY id")).map(({ n }) => n);
+for (const name of NAMES) {
+  await setUp(name, "CREATE TABLE shelves (id int PRIMARY KEY, n int, parent_id int)");
+  beforeEach(() => setUp(name, "DELETE FROM shelves", "INSERT INTO shelves VALUES (1, 5, NULL), (2, 5, NULL)"));
+}
+
+const Shelf = new EntitySchema({
+  name: "Shelf",
+  tableName: "shelves",
+  properties: {
+    id: { type: "integer", primary: true, autoincrement: false },
+    n: { type: "integer" },
+    parent: { kind: "m:1", entity: () => Shelf, nullable: true },
+    children: { kind: "1:m", entity: () => Shelf, mappedBy: "parent" },
+  },
+});
+const mikro = await runGuide("MikroORM", { entities: [Shelf] });
+const sequelize = await application("Sequelize");
+after(() => Promise.all([mikro.ordersDb.close(), mikro.stockDb.close(), sequelize.close()]));
+
+describe("MikroORM", () => {
+  const { em } = mikro.stockDb;
+  const inRequest = (title, check) => test(title, () => RequestContext.create([mikro.ordersDb.em, em], check));
+
+  inRequest("a run saves the request's entities, and the request sees what the run has saved", async () => {
+    const [first] = await em.findAll(Shelf, { orderBy: { id: "asc" } });
+    await open(mikro, { strict: true }).run(async ({ stock }) => {
+      first.n--;
+      (await stock.findOne(Shelf, 2)).n = 9;
+    });
+    assert.deepEqual([await counts(), (await em.findOne(Shelf, 2)).n], [[4, 9], 9]);
+  });
+
+  inRequest("`outside` leaves the ambient transaction", async () => {
+    const transactions = open(mikro);
+    const work = async () => {
+      await transactions.outside(() => em.insert(Shelf, { id: 3, n: 3 }));
+      await transactions.outside(() => transactions.run(() => em.insert(Shelf, { id: 4, n: 4 })));
+      await em.insert(Shelf, { id: 5, n: 0 }).then(fail);
+    };
+    await assert.rejects(transactions.run(work), FAILURE);
+    assert.deepEqual(await counts(), [5, 5, 3, 4]);
+  });
+
+  const FAILURES = {
+    "before the flush": (tx) => tx.orders.execute(CONFLICT),
+    "after the flush": (tx) => tx.stock.flush().then(() => tx.orders.execute(CONFLICT)),
+    "at the commit": (tx, transactions) => transactions.outcome(`${tx.id}.orders`),
+  };
+  for (const [moment, failAttempt] of Object.entries(FAILURES)) {
+    const runTwice = async (change) => {
+      const transactions = open(mikro, { retry: true });
+      let calls = 0;
+      await transactions.run(async (tx) => {
+        await tx.orders.execute("INSERT INTO items (id) VALUES (1)");
+        await change();
+        if (++calls === 1) await failAttempt(tx, transactions);
+      });
+      assert.equal(calls, 2);
+    };
+
+    inRequest(
+      `after a failure ${moment}, a retry loads its entities again, and the request sees the result`,
+      async () => {
+        const parent = (await em.findOne(Shelf, 1)).id;
+        await runTwice(async () => {
+          await em.findAll(Shelf);
+          (await em.findOne(Shelf, 2)).n--;
+          em.create(Shelf, { id: 3, n: 0, parent });
+        });
+        await em.flush();
+        assert.deepEqual([await counts(), (await em.findOne(Shelf, 2)).n], [[5, 4, 0], 4]);
+      },
+    );
+
+    inRequest(
+      `after a failure ${moment}, a retry does not get the request's entity from the identity map`,
+      async () => {
+        const shelf = await em.findOne(Shelf, 1);
+        await runTwice(async () => (await em.findOne(Shelf, 1)).n--);
+        await em.flush();
+        assert.deepEqual([await counts(), shelf.n], [[4, 5], 4]);
+      },
+    );
+  }
+
+  test("options that would bypass the clean identity map or the flush are refused", async () => {
+    await assert.rejects(
+      open(mikro).run(assert.fail, { retry: true, with: { stock: { clear: false } } }),
+      /clear: false/,
+    );
+    assert.throws(() => mikro.stock.openWith(assert.fail), /needs no openWith/);
+  });
+
+  const subscribe = (handle, hooks) => handle.getEventManager().registerSubscriber(hooks);
+  const create = (name, id) => mikro[`${name}Db`].em.create(Shelf, { id, n: id });
+  for (const [own, other] of [NAMES, NAMES.toReversed()]) {
+    inRequest(`what the hooks of the final flush in ${own} write to ${other} is committed, and so on`, async () => {
+      await open(mikro, { strict: true }).run(async (tx) => {
+        subscribe(tx[own], { afterCreate: ({ entity }) => create(other, entity.id + 1) });
+        subscribe(tx[other], { afterCreate: ({ entity }) => entity.id < 6 && create(own, entity.id + 1) });
+        create(own, 3);
+      });
+      assert.deepEqual(await counts(own), [5, 5, 3, 5]);
+      assert.deepEqual(await counts(other), [5, 5, 4, 6]);
+    });
+
+    inRequest(`what the hooks of the final flush in ${own} write to ${other} is rolled back with the run`, async () => {
+      const transactions = open(mikro);
+      let id = 2;
+      const insert = () => mikro[`${other}Db`].em.insert(Shelf, { id: ++id, n: 0 });
+      const work = async (tx) => {
+        subscribe(tx[own], { afterCreate: insert, afterFlush: insert });
+        create(own, 3);
+        await transactions.outcome(`${tx.id}.orders`);
+      };
+      await assert.rejects(transactions.run(work), /has aborted it/);
+      for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5]);
+    });
+  }
+
+  inRequest("the final flushes follow the order of the participants, and hooks cannot keep them going", async () => {
+    const order = [];
+    const work = async (tx) => {
+      for (const name of NAMES)
+        subscribe(tx[name], {
+          beforeFlush: () => create(name, 2 + order.push(name)),
+          afterFlush: () => order.push(name),
+        });
+    };
+    await assert.rejects(open(mikro).run(work), /change entities in every flush/);
+    assert.deepEqual(order.slice(0, 4), ["orders", "orders", "stock", "stock"]);
+  });
+});
+
+describe("Sequelize", () => {
+  const { run, orders, stock } = sequelize;
+  const Model = stock.db.define("shelves", { n: "INTEGER" }, { timestamps: false });
+  const runTwice = (change) => {
+    let calls = 0;
+    return run((tx) => change({ transaction: tx.stock }).then(() => ++calls === 1 && orders.raw(tx.orders, CONFLICT)), {
+      retry: true,
+    });
+  };
+  const take = (shelf, options) => shelf.update({ n: shelf.n - 1 }, options);
+
+  test("an instance can be loaded or reloaded in each attempt, and saved again in a later run", async () => {
+    const shelf = await Model.findByPk(1);
+    await runTwice(async (own) => take(await Model.findByPk(2, own), own));
+    await runTwice(async (own) => take(await shelf.reload(own), own));
+    await run((tx) => take(shelf, { transaction: tx.stock }).then(() => take(shelf, { transaction: tx.stock })));
+    assert.deepEqual(await counts(), [2, 4]);
+  });
+
+  test("a PostgreSQL that does not decide can use findCreateFind, but not findOrCreate", async () => {
+    const create = (method) => (tx) =>
+      Promise.all(
+        NAMES.map((name) => sequelize[name].db.models.item[method]({ where: { id: 1 }, transaction: tx[name] })),
+      );
+    await assert.rejects(run(create("findOrCreate"), { decidedBy: "stock" }), /temporary/);
+    await run(create("findCreateFind"), { decidedBy: "stock" });
+    await assertItems([1]);
+  });
+});
