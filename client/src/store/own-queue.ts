@@ -19,7 +19,10 @@ interface Leave {
 
 /** What still fits into a request. Each queue subtracts what it adds. */
 export interface Room {
-  /** A number of leaves and joins. A join counts once more for each {@link DIGITS_PER_CHANGE} hexadecimal digits of its value. */
+  /**
+   * How many more entries the request may add to queues or remove from them. A new entry with a large value counts as
+   * several: one more for each {@link DIGITS_PER_CHANGE} hexadecimal digits.
+   */
   changes: number;
   readonly allowsJoins: boolean;
 }
@@ -116,7 +119,7 @@ export class OwnQueue {
     }
   }
 
-  /** Fails all joins, whether or not they were sent. Their callers repeat them with new ids. */
+  /** Rejects every pending attempt to join this lock's queue, sent or not. Each caller tries again with a new entry id. */
   failJoins(error: unknown): void {
     for (const { onError } of this.joins.splice(0)) onError(error);
   }

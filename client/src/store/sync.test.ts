@@ -1,4 +1,4 @@
-/** The size of a client's requests, and what it keeps for the store during an outage. */
+/** Tests that a client's requests have a bounded size, and that its unsent work does not pile up during an outage. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

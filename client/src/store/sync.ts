@@ -41,7 +41,7 @@ const HEARTBEAT_MS = 10_000 / RENEWALS;
 const SWEEP_MS = 60_000;
 /** One request serves at most this many queues, so that it stays short. */
 const MOST_QUEUES = 200;
-/** The queues of one request share this many leaves and joins. */
+/** One request adds or removes at most this many entries, in all its queues together. */
 const MOST_CHANGES = 1000;
 /** One request renews at most this many leases. A renewal costs the store less than a change. */
 const MOST_RENEWED = 5000;

@@ -48,9 +48,15 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
 interface Pool {
   readonly endpoint: string;
   readonly isUrgent: boolean;
-  /** The unused connections, with the timers that close them. The last one is used first, so that the others can time out. */
+  /**
+   * The idle connections, each with the timer that will close it. A query takes the most recently used one, so that
+   * surplus connections stay idle and are closed.
+   */
   readonly idle: Map<Connection, NodeJS.Timeout>;
-  /** The attempts that wait for a login. Each function ends its wait, and the attempt fails if it gets no connection. */
+  /**
+   * One callback for each attempt that waits for a connection. Call it with a connection to let the attempt go on, or
+   * without one to make it fail.
+   */
   readonly waiters: Set<(connection?: Connection) => void>;
   /** Whether a login is under way that may outlast its attempt. Only one may, so that hanging logins do not pile up. */
   hasLongLogin: boolean;
@@ -82,7 +88,7 @@ export class Database {
   private readonly pools: Pool[] = [];
   /** Whether a query has succeeded. Tables that are missing after that may be in the middle of a restore, which creating them would break. */
   private hasSeenTables = false;
-  /** The pool that has served the latest successful urgent query. */
+  /** The pool whose connection last served an urgent query, such as a lock's renewal. The next one goes to the same server. */
   private dedicated: Pool | undefined;
   private listener: Connection | undefined;
   /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
@@ -128,7 +134,8 @@ export class Database {
         this.failure = undefined;
         this.hasSeenTables = true;
         if (isUrgent) this.dedicated = pool;
-        // Another server has answered as the primary. Locks must follow the keys there, even if the old one still takes writes.
+        // An ordinary query has succeeded on another server, so we take that one for the primary. Send urgent queries
+        // there too. Otherwise we would write keys on the new primary, but renew locks on the old one.
         else if (endpoint !== this.dedicated?.endpoint) this.dedicated = undefined;
         return answer;
       } catch (error) {

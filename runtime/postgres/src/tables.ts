@@ -73,7 +73,10 @@ export function partStatements(all: readonly Tables[], part: string, url: string
   );
 }
 
-/** One statement holds the advisory lock to its end, even if the migration tool has opened no transaction. */
+/**
+ * Wraps a migration in one `DO` block, which always runs within one transaction. If a tool sent the statements separately
+ * and outside a transaction, the lock that keeps other migrations out would be released after the first.
+ */
 function asOneStatement(statements: readonly string[]): string {
   return `DO ${QUOTE} BEGIN\n${statements.join(";\n")};\nEND ${QUOTE}`;
 }

@@ -325,7 +325,10 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return urgentForm(message, this.log);
   }
 
-  /** Starts a new session, whose batches wait until its epoch is on disk (replica-S2). */
+  /**
+   * Starts a session with a new epoch. No command is sent until the epoch is on disk, so that a restart cannot use the
+   * same epoch for other commands (replica-S2).
+   */
   private beginEpoch(ctx: Ctx<L, R>, epoch: number): void {
     this.outbox.epoch = epoch;
     this.isBooted = false;

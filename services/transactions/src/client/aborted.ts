@@ -103,7 +103,7 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
  * unchanged.
  * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
- * @param isLast - Whether the function must not be repeated, so that more time would not have brought a retry.
+ * @param isLast - Whether `run` may not call the application's function again. A longer timeout would then bring no retry.
  */
 export function explained(
   error: unknown,

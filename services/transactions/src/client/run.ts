@@ -223,8 +223,9 @@ export class Run<T> {
         const mayRetry = await waitFor(this.mayRetry(error, progress), { signal }, "no answer").finally(() =>
           signal.throwIfAborted(),
         );
-        // A pool may be full of dead connections although its database is healthy, and each attempt removes only one. So
-        // the pause grows slowly then. It still grows, because a pooler accepts connections while its database is down.
+        // A pool may be full of dead connections although its database is healthy. Each attempt removes only one, so we
+        // back off linearly here instead of exponentially. Some backoff is still needed, because a pooler whose database
+        // is down also hands out connections that fail at once.
         const wasDead = progress.tx?.enlistments.some(({ isBeginning }) => isBeginning);
         const pauseMs = wasDead ? this.attempts / 2 : 10 * 2 ** backoffs++;
         const waitMs = error === this.obstacle ? 0 : Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
