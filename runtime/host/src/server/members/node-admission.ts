@@ -15,12 +15,13 @@ import {
 import type { Logger } from "@quorate/net/logging";
 import { diskError, type Wal } from "@quorate/storage";
 
-import { type HostError, REJOIN } from "../../core/errors.ts";
+import { DIVERGED, type HostError, OWN_TOKEN, REJOIN } from "../../core/errors.ts";
 import { ADMISSION, type AdmissionOptions, errorOf, HostedAdmission } from "../../core/hosted-admission.ts";
 import { checkRejoin, type Damage } from "../health/damage.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { Transport } from "../transport/transport.ts";
 import {
+  hasDiverged,
   isMarkedFounder,
   isMarkedJoiner,
   markIndependent,
@@ -167,11 +168,11 @@ export class NodeAdmission {
     if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
     if (verdict.type === "outdated") return undefined;
     if (verdict.type === "replaced") {
-      const reason = this.damage?.finding ?? "it was outdated, and the cluster has gone on without it";
-      return rejectDirectory(dataDir, reason);
+      const reason = hasDiverged(dataDir) ? DIVERGED : "it was outdated, and the cluster has gone on without it";
+      return rejectDirectory(dataDir, this.damage?.finding ?? reason);
     }
     if (verdict.type === "superseded" && (!this.process!.standing!.hasServed || isUnused?.() === true)) {
-      const reason = `it has founded a cluster that nobody has used, but ${verdict.peer} belongs to an older one`;
+      const reason = `it has founded a cluster that nobody has used, but ${verdict.peer} belongs to an older one. ${OWN_TOKEN}`;
       return rejectDirectory(dataDir, reason);
     }
     return errorOf(verdict, name, REJOIN);
