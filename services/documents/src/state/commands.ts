@@ -135,18 +135,6 @@ const author = option(struct<Author>({ user: text, epoch: uint, context: option(
 const unloads = { unloads: uint } as const;
 const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads] }));
 
-/** An edit as earlier builds wrote it, before authors had contexts and documents could be unloaded. It is only read. */
-interface EarlierEdit extends AnonymousEdit {
-  readonly author: Omit<Author, "context"> | undefined;
-  readonly isLoad: boolean | undefined;
-}
-type StoredCommand = DocumentCommand | { readonly type: "earlierEdits"; readonly edits: readonly EarlierEdit[] };
-const earlierEdit = struct<EarlierEdit>({
-  ...edit,
-  author: option(struct<Omit<Author, "context">>({ user: text, epoch: uint })),
-  isLoad: option(bool),
-});
-
 const AWAITABLE = {
   delete: [2, { name: text }],
   deleteDamaged: [10, { name: text }],
@@ -154,16 +142,11 @@ const AWAITABLE = {
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
 } as const;
 
-/**
- * The tags are stored in logs, so never renumber them. Tags 4, 15 and 20 are no longer supported: a member that finds
- * one in the log halts instead of applying the command.
- */
 const COMMANDS = {
   ...AWAITABLE,
   edit: [1, edit],
   keep: [3, { name: text, label: text }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
-  earlierEdits: [7, { edits: list(earlierEdit) }],
   edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
@@ -174,20 +157,7 @@ const COMMANDS = {
   awaited: [19, { command: union<Awaitable>(AWAITABLE), context: option(text) }],
 } as const;
 
-function upgraded({ isLoad, ...rest }: EarlierEdit): Edit {
-  return { ...rest, load: isLoad === true ? { type: "row", unloads: 0 } : undefined };
-}
-
-const storedCodec = union<StoredCommand>(COMMANDS);
-
-export const commandCodec: Codec<DocumentCommand> = {
-  write: (writer, command) => storedCodec.write(writer, command),
-  read(reader) {
-    const command = storedCodec.read(reader);
-    if (command.type !== "earlierEdits") return command;
-    return { type: "edits", edits: command.edits.map(upgraded) };
-  },
-};
+export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
 
 /**
  * Whether this release understands a command. A long command is judged by its first part, which begins with the

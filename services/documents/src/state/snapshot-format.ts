@@ -32,8 +32,8 @@ import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /**
- * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kinds 3 and
- * 30 are retired, and kind 4 marks the end of every snapshot.
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 4
+ * marks the end of every snapshot.
  */
 const CHANGED_DOCUMENT = 2;
 /** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
@@ -59,8 +59,6 @@ const REVOCATION = 24;
  * was never unloaded has no such row.
  */
 const UNLOADS = 31;
-/** Rows that are only read. Earlier builds wrote them, before changes had contexts and documents could be revoked. */
-const [EARLIER_CHANGE, EARLIER_REVOCATION] = [21, 23];
 
 export const authorsCodec: Codec<readonly Authorship[]> = list(struct<Authorship>({ user: text, timeMs: uint }));
 export const changeCodec: Codec<PendingChange> = struct<PendingChange>({
@@ -74,12 +72,6 @@ const revocationCodec = struct<Revocation>({
   epoch: uint,
   timeMs: uint,
 });
-const earlierChangeCodec = struct<PendingChange>({
-  name: text,
-  version: uint,
-  users: list(struct<Omit<PendingUser, "context">>({ user: text, version: uint })),
-});
-const earlierRevocationCodec = struct<Omit<Revocation, "scope">>({ name: text, epoch: uint, timeMs: uint });
 
 type Unloads = Pick<StoredDocument, "unloads" | "isUnloaded">;
 const unloadsCodec = struct<Unloads>({ unloads: uint, isUnloaded: bool });
@@ -299,10 +291,6 @@ export class DocumentReader implements RowSink {
       this.changes.version = uint.read(reader);
     } else if (kind === REVOCATION) {
       this.revocations.set(revocationCodec.read(reader));
-    } else if (kind === EARLIER_CHANGE) {
-      this.changes.set(earlierChangeCodec.read(reader));
-    } else if (kind === EARLIER_REVOCATION) {
-      this.revocations.set({ scope: "user", ...earlierRevocationCodec.read(reader) });
     } else if (kind === BASE && last !== undefined) {
       last.base = contentCodec.read(reader);
     } else if (kind === PART) {
