@@ -90,6 +90,26 @@ test("an instance forgets a revocation that a failover has lost, as the new inst
   assert.deepEqual(documents.revocations.all(), []);
 });
 
+for (const revocation of [
+  { scope: "user", name: "ann" },
+  { scope: "document", name: "page" },
+] as const) {
+  test(`an edit is not stored if its ${revocation.scope} was revoked before the instance has heard of that`, (t) => {
+    const { table, execute, openAll, pass, uncompacted } = start(t);
+    openAll(["page"]);
+    pass(100);
+    table.rows = { ...table.rows, revocations: [{ ...revocation, epoch: 1, timeMs: 1 }] };
+    const edit = {
+      name: "page",
+      schema: 0,
+      isFirst: true,
+      update: rowOf({ text: "late" })!,
+      author: { user: "ann", epoch: 0 },
+    };
+    assert.deepEqual([execute({ type: "edits", edits: [edit] }), uncompacted()], ["done", []]);
+  });
+}
+
 test("an open document is followed although nobody edits it", (t) => {
   const { documents, openAll, pass } = start(t, ["page"]);
   openAll(["page"]);
