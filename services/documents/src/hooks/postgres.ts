@@ -46,7 +46,8 @@ const REMEMBERED = 10_000;
 
 /**
  * The hooks `load` and `change` for a table of documents. A change overwrites its row, unless that has a later state, so a late
- * or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without content.
+ * or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without content,
+ * but gets no new row.
  *
  * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
  *   again.
@@ -59,7 +60,9 @@ export function postgresHooks(
   options: PostgresHooksOptions = {},
 ): {
   readonly load: (request: Pick<LoadRequest, "document">) => Promise<Uint8Array | undefined>;
-  readonly change: (change: Pick<DocumentChange, "document" | "update" | "version">) => Promise<void>;
+  readonly change: (
+    change: Pick<DocumentChange, "document" | "update" | "version"> & { readonly isDeleted?: boolean },
+  ) => Promise<void>;
 } {
   const { table: given = "documents", columns = {} } = checked(database, options);
   const table = given.split(".").map(quoted).join(".");
@@ -86,10 +89,12 @@ export function postgresHooks(
   };
   return {
     load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
-    change: async ({ document, update, version }) => {
+    change: async ({ document, update, version, isDeleted = false }) => {
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const last = writes.get(document);
         const row = await rowOf(document, last !== undefined && last.version < version ? last.xmin : undefined);
+        // The application may have deleted the row already, for example through ON DELETE CASCADE. It must not come back.
+        if (row === undefined && isDeleted) return;
         const whole = row?.data ? latestOf(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
