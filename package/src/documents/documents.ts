@@ -196,16 +196,16 @@ export class Documents {
 
   /**
    * Empties a document, including the replicas that clients hold, and removes its versions.
-   * It resolves when the `change` hook has stored the deletion.
+   * It resolves when the `change` hook has stored the deletion. If there is no such document, it does nothing.
    * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
    *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
-   *   `refused` if there is no such document, or if the `load` hook fails.
+   *   `refused` if the `load` hook fails.
    * @example
    * await documents.delete("notes");
    */
   async delete(name: string, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name });
-    await this.call(options, (administration) => administration.delete(name), LOADING_OPTIONS);
+    await this.call(options, (administration) => administration.delete(name, { mayBeMissing: true }), LOADING_OPTIONS);
   }
 
   /**

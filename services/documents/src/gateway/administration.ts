@@ -146,16 +146,16 @@ export class Administration {
     this.replaceBy(name, wanted, reply);
   }
 
-  /** Deletes a document, and waits until the `change` hook has stored that. */
-  delete(name: string): Promise<Answer<undefined>> {
-    return new Promise((resolve) => this.beginDelete(name, resolve));
+  /** Deletes a document, and waits until the `change` hook has stored that. A missing document is refused, unless `mayBeMissing` is set. */
+  delete(name: string, { mayBeMissing = false }: { mayBeMissing?: boolean } = {}): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginDelete(name, resolve, mayBeMissing));
   }
 
   /** Works like {@link delete}, but passes the answer to a callback. */
-  beginDelete(name: string, reply: Reply): void {
+  beginDelete(name: string, reply: Reply, mayBeMissing: boolean = false): void {
     this.options.loading.prepareLatest(name, this.options.context, (hindrance) => {
       if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
-      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply));
+      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply, mayBeMissing), mayBeMissing);
     });
   }
 
@@ -224,12 +224,13 @@ export class Administration {
    * Executes a command and waits until the application has stored its effect.
    * @param again - Starts over, if the command was based on a state that the document no longer has.
    */
-  private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
+  private overwrite(command: Overwrite, reply: Reply, again: () => void, mayBeMissing = false): void {
     const { name } = command;
     this.log.execute(this.withContext(command), (outcome) => {
       if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
+      if (mayBeMissing && isRefused(outcome, "notFound")) return reply({ type: "done", value: undefined });
       if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
-        return this.overwrite({ type: "deleteDamaged", name }, reply, again);
+        return this.overwrite({ type: "deleteDamaged", name }, reply, again, mayBeMissing);
       }
       this.replyWhenStored(name, command.type === "replace" ? "replaced" : "deleted", answerOf(outcome), reply);
     });
