@@ -18,7 +18,7 @@ export interface DocumentsOptions<Context = unknown>
   extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {
   /**
    * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings are used for
-   * two connections of our own. Any number of instances can share it, and need neither disks nor `members`.
+   * up to four connections of our own. Any number of instances can share it, and need neither disks nor `members`.
    */
   readonly database?: string | PostgresPool | undefined;
   /** In place of a `database`: the directory for this node's copy of the log, on a disk that lasts. */
@@ -46,7 +46,7 @@ const NODE_FLAGS = ["documentsBytes", "documentsUnloadMs"];
 /** @throws as `Documents.start` does. */
 export async function startHost(options: DocumentsOptions, { onServer, ...listener }: HostListener): Promise<Host> {
   const { database, dataDir, name = "n1", logger = consoleLog, signal } = options;
-  const { prepareWith, PostgresDocuments } = await import("@quorate/documents/server");
+  const { combinationOf, prepareWith, PostgresDocuments } = await import("@quorate/documents/server");
   if (database === undefined) {
     if (dataDir === undefined) {
       throw new TypeError(
@@ -54,7 +54,9 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
       );
     }
     const node = new Embedded({ ...options, dataDir, name, services: ["documents"] });
-    await node.start({ ...listener, ownServices: { documents: prepareWith(options, onServer) } }, { signal });
+    // A member with a new disk has no list of allowed hooks yet, so the members also compare their hooks with each other.
+    const compared = [{ name: "the choice of load and change hooks", value: combinationOf(options), isFixed: false }];
+    await node.start({ ...listener, compared, ownServices: { documents: prepareWith(options, onServer) } }, { signal });
     return node;
   }
   let table: PostgresDocuments;

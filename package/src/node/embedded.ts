@@ -17,7 +17,7 @@ import { CALL_MS, fatalReporter, started } from "../open/lifetime.ts";
 import { type NodeOptions, settingsOf } from "./options.ts";
 
 /** Hooks with which `Node` and `Documents` extend the embedded node. */
-interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
+interface Additions extends Pick<RunningNodeOptions, "ownServices">, Pick<CompleteSettings, "compared"> {
   /** Called before the node starts. The `onError` function stops the node and reports the error to the application. */
   readonly beforeStart?: (node: RunningNode, onError: (error: unknown) => void) => void;
   /** Called once the node serves. The start is complete when its promise resolves. */
@@ -102,13 +102,13 @@ export class Embedded {
   }
 
   private async run(additions: Additions): Promise<void> {
-    const { beforeStart, afterStart, ownServices } = (this.additions = additions);
+    const { beforeStart, afterStart, ownServices, compared = [] } = (this.additions = additions);
     const { serverLogger: logger, stopping } = this;
     const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
     const settings = await findPlace(this.settings, { onWait, signal: stopping.signal });
     if (settings === undefined || stopping.signal.aborted) throw this.closedError("never");
     const onFatal = (error: unknown): void => void this.fail(publicError(withoutLostData(settings, error)));
-    const node = new RunningNode({ settings, logger, ownServices, onFatal });
+    const node = new RunningNode({ settings: { ...settings, compared }, logger, ownServices, onFatal });
     this.node = node;
     beforeStart?.(node, onFatal);
     try {

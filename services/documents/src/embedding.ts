@@ -6,3 +6,4 @@ export type { DocumentServer } from "./gateway/server.ts";
 export type { UndeliveredChange } from "./hooks/change-feed.ts";
 export { PostgresDocuments } from "./on-postgres.ts";
 export { prepareWith } from "./prepare.ts";
+export { combinationOf } from "./hooks/allowed-hooks.ts";

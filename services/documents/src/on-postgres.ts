@@ -12,8 +12,9 @@ import { guardedClock } from "@quorate/service";
 
 import { applicationOf } from "./application.ts";
 import { DocumentServer } from "./gateway/server.ts";
+import { checkAllowed, combinationOf } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
-import { EXCHANGE_MS, exchangeWith, fetchFrom, saveTo } from "./log/postgres-exchange.ts";
+import { allowedHooksIn, EXCHANGE_MS, exchangeWith, fetchFrom, saveTo } from "./log/postgres-exchange.ts";
 import { DOCUMENT_TABLES, SCHEMA } from "./log/postgres-tables.ts";
 import { DOCUMENT_BYTES, TableLog } from "./log/table-log.ts";
 import type { TableCall } from "./log/table.ts";
@@ -30,6 +31,8 @@ export class PostgresDocuments {
   private failure: unknown;
   private readonly database: Database;
   private readonly log: TableLog;
+  /** Resolves if this instance's hooks are allowed. The log's calls wait for it, so that a refused instance never leads or exports. */
+  private readonly admitted: Promise<void>;
 
   /** @throws ServerError if the settings are unusable. */
   constructor(servers: readonly Server[], settings: DocumentsSettings, hooks: Hooks, logger: Log) {
@@ -65,11 +68,16 @@ export class PostgresDocuments {
       onHookFailure: (hook, error) => warnings.warn("application", `the hook ${hook} has failed`, error),
       onError,
     });
+    this.admitted = this.admit(combinationOf(application.hooks), logger);
   }
 
-  /** Resolves when the other instances can know of this one. @throws QuorateError `unavailable` or `refused`. */
+  /**
+   * Resolves when the other instances can know of this one.
+   * @throws QuorateError `unavailable` or `refused`, or ServerError if the log does not allow this instance's hooks.
+   */
   async start(): Promise<void> {
     const { administration } = this.server;
+    await this.admitted;
     // The first exchange only reads, and the second has the first heartbeat.
     if (!(await administration.catchUp()) || !(await administration.catchUp())) throw this.failure;
     this.database.listen(SCHEMA, (position) => this.log.onHint(Number(position) || Infinity));
@@ -81,6 +89,11 @@ export class PostgresDocuments {
     this.database.close();
   }
 
+  private async admit(own: string, logger: Log): Promise<void> {
+    const [place, combinations] = [`${SCHEMA}.hooks`, await allowedHooksIn(this.database, own)];
+    checkAllowed(own, { combinations, place, remedy: `run INSERT INTO ${place} VALUES ('${own}')` }, logger);
+  }
+
   private callOf<Request, Answer>(
     send: (database: Database, request: Request) => Promise<Answer>,
   ): TableCall<Request, Answer> {
@@ -88,10 +101,12 @@ export class PostgresDocuments {
     return (request, reply, fail) =>
       detached(
         () =>
-          void send(this.database, request).then(reply, (error: unknown) => {
-            this.failure = error;
-            fail(messageOf(error), error instanceof QuorateError && error.outcome === "never");
-          }),
+          void this.admitted
+            .then(() => send(this.database, request))
+            .then(reply, (error: unknown) => {
+              this.failure = error;
+              fail(messageOf(error), error instanceof QuorateError && error.outcome === "never");
+            }),
       );
   }
 }

@@ -10,8 +10,9 @@ import type { Group, ServiceNode } from "@quorate/host";
 import type { Codec } from "@quorate/kernel";
 import { guardedClock, type ThreadHost, type ThreadService } from "@quorate/service";
 
-import { applicationOf } from "./application.ts";
+import { type Application, applicationOf } from "./application.ts";
 import { DocumentServer, type DocumentServerOptions, randomId } from "./gateway/server.ts";
+import { checkDirectory } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
 import { ClusterLog } from "./log/cluster-log.ts";
 import { documentOperations } from "./operations.ts";
@@ -45,7 +46,7 @@ const NO_RECORDS: Codec<never> = {
 };
 
 export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
-  return serviceOf(serverOf(host, settings, {}));
+  return prepareWith({}, () => {})(host, settings);
 }
 
 /**
@@ -56,17 +57,19 @@ export function prepareWith(
   hooks: Hooks,
   onServer: (server: DocumentServer) => void,
 ): (host: ThreadHost, settings: object) => ThreadService {
-  return (host, settings) => {
+  return (host, given) => {
     // The cast is safe, because the node has resolved the settings with this service's table.
-    const server = serverOf(host, settings as DocumentsSettings, hooks);
+    const settings = given as DocumentsSettings;
+    const application = applicationOf(settings, hooks);
+    const recordHooks = checkDirectory(host.dataDir, application.hooks, host.logger);
+    const server = serverOf(host, settings, application);
     onServer(server);
-    return serviceOf(server);
+    return serviceOf(server, recordHooks);
   };
 }
 
-function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): DocumentServer {
+function serverOf(host: ThreadHost, settings: DocumentsSettings, application: Application): DocumentServer {
   const { node, logger } = host;
-  const application = applicationOf(settings, hooks);
   const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
   const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
@@ -127,9 +130,12 @@ export function clusterServer(
   });
 }
 
-function serviceOf(server: DocumentServer): ThreadService {
+function serviceOf(server: DocumentServer, onStarted: () => void): ThreadService {
   return {
-    listen: () => Promise.resolve({}),
+    listen() {
+      onStarted();
+      return Promise.resolve({});
+    },
     close: (graceMs) => server.close(graceMs),
     stats: () => server.stats(),
     size: () => server.size(),

@@ -1,7 +1,7 @@
 /** Embedded nodes that import documents from the application's database and export them there, with real providers. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
@@ -146,4 +146,18 @@ test("JSON that is written over HTTP keeps an editor's cursor, and is applied on
 test("options that would lose documents are refused", async () => {
   const flags = { documentsUnloadMs: 1000 };
   await assert.rejects(Documents.start({ dataDir: newDirectory(), flags }), /needs the load and change hooks/);
+});
+
+test("a line in the data directory allows a new hook and its rollback, and members with different hooks warn", async (t) => {
+  const members = { n1: `${ownAddress()}:7501`, n2: `${ownAddress()}:7501` };
+  const [place, load] = [{ name: "n1", members, dataDir: newDirectory() }, () => ({ text: "row" })];
+  const [old, other] = await Promise.all([start(t, place), start(t, { name: "n2", members, dataDir: newDirectory() })]);
+  await old.content.write("kept", { text: "kept" });
+  appendFileSync(path.join(place.dataDir, "document-hooks"), "load\n");
+  await old.documents.close();
+  const next = await start(t, { ...place, load });
+  assert.equal(await next.content.text("page"), "row");
+  for (const { warnings } of [next, other]) await until(() => warnings.join().includes("load and change hooks"));
+  await next.documents.close();
+  assert.match((await start(t, place)).warnings.join(), /remove the old entry/);
 });

@@ -56,6 +56,22 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     }
   },
 
+  async "a process with fewer hooks than the application does not start"(deploy) {
+    const [load, change] = [() => ({ text: "row" }), () => {}];
+    await deploy({ load, change });
+    for (const fewer of [{}, { load }, { change }])
+      await assert.rejects(deploy(fewer), /TypeError.*allows only "load,change"/);
+    const [{ content }] = await deploy({ load, change });
+    assert.equal(await content.text("page"), "row");
+  },
+
+  async "the application does not export what a script without hooks has written before its first start"(deploy, t) {
+    const [[script], change] = [await deploy(), t.mock.fn()];
+    await script.content.write("page", { text: "never imported" });
+    await assert.rejects(deploy({ load: () => ({ text: "row" }), change }), /allows only "none"/);
+    assert.equal(change.mock.callCount(), 0);
+  },
+
   async "a lower schema is still refused after a deployment"(deploy) {
     const [first] = await deploy();
     const editor = await first.open("page", { schema: 2 });
@@ -198,10 +214,10 @@ export function testOneLog(
       let running: readonly [Instance, Instance] | readonly [] = [];
       await run(async (options) => {
         await Promise.all(running.map(({ documents }) => documents.close({ timeoutMs: 1000 })));
-        return (running = await Promise.all([
-          startInstance(t, { ...options, ...one }),
-          startInstance(t, { ...options, ...other }),
-        ]));
+        const starts = [startInstance(t, { ...options, ...one }), startInstance(t, { ...options, ...other })] as const;
+        // If one start is refused, the other must have ended too before the test deploys again.
+        await Promise.allSettled(starts);
+        return (running = await Promise.all(starts));
       }, t);
     });
   }

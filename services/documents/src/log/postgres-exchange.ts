@@ -63,6 +63,16 @@ export async function fetchFrom(database: Database, { era, name }: FetchRequest)
   return documentOf(JSON.parse((await transfer(database, { era, name: hexOf(name) }))!) as DocumentJson);
 }
 
+/**
+ * Returns the allowed combinations of hooks (allowed-hooks.ts). If there are none yet, `hooks` becomes the only one. The request is
+ * retried like a read, because repeating it changes nothing.
+ * @throws as {@link exchangeWith} does.
+ */
+export async function allowedHooksIn(database: Database, hooks: string): Promise<readonly string[]> {
+  // The cast is safe, because the function has checked that it has our version.
+  return JSON.parse((await call(database, { hooks }, { effect: "none" }))!) as string[];
+}
+
 /** Sends a request only once, so that it gets all of the time, and the other documents have their turns before a retry. */
 function transfer(database: Database, request: object): Promise<string | undefined> {
   const retries = new AbortController();

@@ -38,6 +38,9 @@ CREATE TABLE IF NOT EXISTS ${SCHEMA}.untrimmed (position bigint, name bytea, PRI
 CREATE TABLE IF NOT EXISTS ${SCHEMA}.revocations (
   scope text, name bytea, epoch bigint NOT NULL, time_ms bigint NOT NULL, PRIMARY KEY (scope, name))`,
   index("revocations_by_epoch", "revocations (epoch)"),
+  `-- The combinations of hooks with which an instance may start. The first instance inserts its own.
+-- To add or retire a hook, insert the new combination before the deployment, and delete the old one afterwards.
+CREATE TABLE IF NOT EXISTS ${SCHEMA}.hooks (allowed text PRIMARY KEY CHECK (allowed IN ('none', 'load', 'change', 'load,change')))`,
   `-- The running instances. A crash may empty this table and the next, which keeps them out of the write-ahead log.
 CREATE UNLOGGED TABLE IF NOT EXISTS ${SCHEMA}.instances (
   id text PRIMARY KEY, has_hook boolean NOT NULL, joined timestamptz NOT NULL, seen timestamptz NOT NULL)`,
@@ -177,7 +180,8 @@ const FUNCTIONS = [
     END`,
   ),
   define(
-    `The one function that instances call. A request with a "name" fetches that document, and one with "snapshots" saves those.`,
+    `The one function that instances call. A request with a "name" fetches that document, and one with "snapshots" saves those.
+    A request with "hooks" comes from a starting instance, and returns the allowed combinations of hooks.`,
     `exchange(client_version int, request jsonb) RETURNS json
   SET search_path = ${SCHEMA}, pg_temp ${FUNCTION_SETTINGS}
   SET enable_hashjoin = off SET enable_mergejoin = off SET lock_timeout = '2s'`,
@@ -189,7 +193,7 @@ const FUNCTIONS = [
       IF era IS DISTINCT FROM request->>'era' THEN
         IF request ?| '{name,snapshots}' THEN RAISE 'the database has restarted or was replaced'; END IF;
         -- A restore adds each primary key after that table's rows.
-        IF EXISTS (SELECT FROM unnest('{head,log,snapshots,untrimmed,revocations,instances,messages}'::text[]) AS name
+        IF EXISTS (SELECT FROM unnest('{head,log,snapshots,untrimmed,revocations,hooks,instances,messages}'::text[]) AS name
             WHERE to_regclass(name || '_pkey') IS NULL) THEN
           RAISE 'the restore of the tables in ${SCHEMA} has not finished' USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
@@ -199,7 +203,11 @@ const FUNCTIONS = [
           INSERT INTO head SELECT 0, 0, 0, 0, now() WHERE NOT EXISTS (SELECT FROM head);
         END IF;
       END IF;
-      IF request ? 'name' THEN
+      IF request ? 'hooks' THEN
+        PERFORM pg_advisory_xact_lock(${WRITING});
+        INSERT INTO hooks SELECT request->>'hooks' WHERE NOT EXISTS (SELECT FROM hooks);
+        RETURN to_json(ARRAY(SELECT allowed FROM hooks ORDER BY allowed));
+      ELSIF request ? 'name' THEN
         RETURN read_document(decode(request->>'name', 'hex'), NULL);
       ELSIF request ? 'snapshots' THEN
         PERFORM save(request);

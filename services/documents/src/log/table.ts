@@ -48,7 +48,10 @@ export interface TableWrite {
 
 export interface TableRequest extends Pick<News, "era" | "position"> {
   readonly instance: string;
-  /** Whether the instance has a `change` hook. */
+  /**
+   * Whether the instance has a `change` hook. Instances differ in this only during a deployment that adds or retires the hook. An
+   * instance with the hook must lead then, because its calls of `replace` and `delete` wait for the leader's export.
+   */
   readonly hasHook: boolean;
   /** The epoch of the last revocation that the instance knows. */
   readonly epoch: number;

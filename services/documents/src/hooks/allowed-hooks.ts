@@ -1,0 +1,61 @@
+/**
+ * Keeps a process from starting on a log with other `load` and `change` hooks than the application has. A script without `load` would
+ * take a document that was never imported for an empty one, and a script without `change` would not wait for its exports.
+ *
+ * A log comes with a list of the allowed combinations of these hooks, and the first process puts its own combination there. After that
+ * only the operator changes the list, because we cannot tell a new release from a script with the wrong options.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import path from "node:path";
+
+import type { Log } from "@quorate/net/log";
+import { ServerError } from "@quorate/service/settings";
+import { replaceFile } from "@quorate/storage";
+
+import type { Hooks } from "./hooks.ts";
+
+/** The file in a member's data directory that lists the allowed combinations, one on each line. */
+const FILE = "document-hooks";
+
+interface AllowedHooks {
+  readonly combinations: readonly string[];
+  /** The table or the file that holds the list. */
+  readonly place: string;
+  /** Tells the operator how to add this process's combination to the list. */
+  readonly remedy: string;
+}
+
+/** Returns `none`, `load`, `change` or `load,change`. */
+export function combinationOf(hooks: Hooks): string {
+  return (["load", "change"] as const).filter((name) => hooks[name] !== undefined).join() || "none";
+}
+
+/** @throws ServerError if the process's own combination is not in the list. */
+export function checkAllowed(own: string, { combinations, place, remedy }: AllowedHooks, logger: Log): void {
+  const allowed = combinations.map((each) => `"${each}"`).join(" or ");
+  if (!combinations.includes(own)) {
+    const reason =
+      `this process has the hooks "${own}", but ${place} allows only ${allowed}: give every instance and script the same load and change hooks. ` +
+      `To add or retire a hook on purpose, ${remedy}. A document that was written without load is never imported, so its export overwrites your row`;
+    throw new ServerError({ code: "settings", reason });
+  }
+  if (combinations.length > 1) {
+    logger.warn(
+      `${place} allows the hooks ${allowed}, so a process that lacks a hook can start: remove the old entry once your deployment is complete`,
+    );
+  }
+}
+
+/**
+ * Checks a member's hooks against the list in its data directory.
+ * @returns A function that writes the list if there was none. Call it once the node has locked the directory.
+ * @throws ServerError if the hooks are not allowed.
+ */
+export function checkDirectory(dataDir: string, hooks: Hooks, logger: Log): () => void {
+  const [place, own] = [path.join(dataDir, FILE), combinationOf(hooks)];
+  const combinations = existsSync(place) ? readFileSync(place, "utf8").match(/\S+/g) : null;
+  if (combinations === null) return () => replaceFile(place, `${own}\n`);
+  checkAllowed(own, { combinations, place, remedy: `add the line "${own}" to that file` }, logger);
+  return () => {};
+}
