@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
+import { runInThisContext } from "node:vm";
 
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
@@ -10,9 +11,11 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { TcpProxy } from "@quorate/testkit/proxy";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
-import { Documents, postgresHooks } from "quorate/node";
+import { Documents, type Hooks, postgresHooks } from "quorate/node";
 import { schemaStatements } from "quorate/schema";
+import * as Y from "yjs";
 
+import { blocksOf } from "../package/documented-code.ts";
 import { startInstance } from "./instance.fixture.ts";
 import { testOneLog } from "./one-log.fixture.ts";
 
@@ -59,6 +62,89 @@ testOneLog("PostgreSQL", async () => {
 testOneLog("PgBouncer", async () => {
   const { pooled: database } = await newDatabase();
   return [{ database }, { database }];
+});
+
+/** Returns the code blocks below a heading of the guide `documents-PAGE.md`. */
+function guide(page: string, heading: string): readonly string[] {
+  const blocks = blocksOf(`docs/guides/documents-${page}.md`);
+  return blocks.filter((each) => each.heading === heading && each.language !== "given").map(({ code }) => code);
+}
+
+/** Runs a guide's code with the given variables. */
+function run(code: string, variables: object): Promise<void> {
+  return runInThisContext(`async ({ ${Object.keys(variables).join()} }) => { ${code} }`)(variables);
+}
+
+/** Creates a database with the guide's table, in which the document "notes" has the text "legacy". */
+async function legacyDatabase(t: TestContext) {
+  const [made, doc] = [await newDatabase(), new Y.Doc()];
+  const pool = new pg.Pool({ connectionString: made.database });
+  atEnd(t, () => pool.end());
+  doc.getText("text").insert(0, "legacy");
+  await pool.query(guide("database", "Import from and export to your own table")[0]!);
+  await pool.query("INSERT INTO documents VALUES ('notes', $1)", [Y.encodeStateAsUpdate(doc)]);
+  return { ...made, pool };
+}
+
+test("the guide's own hooks export existing and new rows, so that an empty log imports the edits", async (t) => {
+  const [{ database, pool, sql, compacted }, text] = [await legacyDatabase(t), longText()];
+  const [migration, saving] = guide("hooks", "Save changes");
+  await pool.query(`ALTER TABLE documents RENAME TO pages; ${migration}`);
+  // The guide shows each hook in a call of its own. Collect both, to start one instance with them.
+  const shown: Hooks = {};
+  for (const code of [guide("hooks", "Give a document its first content")[0]!, saving!])
+    await run(code, { pool, Documents: { start: (options: Hooks) => Object.assign(shown, options) } });
+  const options = { ...shown, dataDir: undefined, database };
+  const { content, documents } = await startInstance(t, options);
+  assert.equal(await content.text("notes"), "legacy");
+  const [check] = guide("database", "Check that everything is exported");
+  assert.equal(await sql(check!), "notes");
+  for (const name of ["notes", "new"]) await documents.replace(name, { text });
+  await documents.close();
+  await sql("DROP SCHEMA quorate_documents CASCADE");
+  const next = await startInstance(t, options);
+  for (const name of ["notes", "new"]) assert.ok((await next.content.text(name)) === text, name);
+  await compacted();
+  assert.equal(await sql(check!), undefined);
+});
+
+test("the guide's deletion in a script leaves no row, even if the row went first or never had content", async (t) => {
+  const { database, pool, sql } = await legacyDatabase(t);
+  const options = { database, ...postgresHooks(pool) };
+  const [app, { documents }] = [await startInstance(t, options), await startInstance(t, options)];
+  await sql("INSERT INTO documents VALUES ('untouched', NULL)");
+  await app.documents.replace("cascaded", { text: "secret" });
+  await sql("DELETE FROM documents WHERE name = 'cascaded'");
+  await documents.delete("cascaded");
+  for (const name of ["notes", "untouched"])
+    await run(guide("database", "Delete a document")[0]!.replaceAll("notes", name), { documents, pool });
+  assert.deepEqual([await app.documents.undelivered(), await sql("SELECT name FROM documents")], [[], undefined]);
+});
+
+test("the guide's statements retire a hook beside a running instance, and allow a rollback in between", async (t) => {
+  const { database, pool } = await legacyDatabase(t);
+  const [{ load, change }, [allow, finish]] = [postgresHooks(pool), guide("hooks", "Add or retire a hook")];
+  const editor = await (await startInstance(t, { database, load, change })).open("notes");
+  await assert.rejects(startInstance(t, { database, change }), ({ message }: Error) =>
+    message.includes(allow!.split(";")[0]!),
+  );
+  await pool.query(allow!);
+  for (const hooks of [{ change }, { load, change }])
+    assert.match((await startInstance(t, { database, ...hooks })).warnings.join(), /remove the old entry/);
+  await pool.query(finish!);
+  await assert.rejects(startInstance(t, { database, load, change }), /allows only "change"/);
+  const { content, warnings } = await startInstance(t, { database, change });
+  await editor.type("!");
+  assert.deepEqual([await content.text("notes"), warnings], ["legacy!", []]);
+});
+
+test("of two first instances with different hooks, only one starts", async (t) => {
+  const { database } = await newDatabase();
+  const starts = await Promise.allSettled([
+    startInstance(t, { database }),
+    startInstance(t, { database, change() {} }),
+  ]);
+  assert.deepEqual(starts.map(({ status }) => status).toSorted(), ["fulfilled", "rejected"]);
 });
 
 test("snapshots replace the log, and a deleted document's content leaves the tables", async (t) => {
@@ -153,11 +239,12 @@ test("the text of a statement, which PostgreSQL logs if it fails, has no data, a
 });
 
 test("an instance with the change hook takes over from an older one without, and delivers all that has changed", async (t) => {
-  const { database, compacted } = await newDatabase();
+  const { database, compacted, sql } = await newDatabase();
   const { content } = await startInstance(t, { database });
   await content.write("compacted", { text: longText() });
   await compacted();
   await Promise.all(Array.from({ length: 200 }, (_, at) => content.write(`page ${at}`, { text: "short" })));
+  await sql("INSERT INTO hooks VALUES ('change')");
   const delivered = new Set<string>();
   await startInstance(t, { database, change: ({ document }) => delivered.add(document) });
   await until(() => delivered.size === 201);
