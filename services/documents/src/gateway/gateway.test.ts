@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { encode } from "@quorate/kernel";
 import type { ThreadHost } from "@quorate/service";
 import { defaultsOf } from "@quorate/service/settings";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { rethrow, startService } from "@quorate/testkit/service";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
@@ -27,7 +28,12 @@ test("a checkpoint is written long before the log has --checkpoint-bytes", async
   const checkpointBytes = 1 << 20;
   const { group, machine, stop } = await startService(service, ({ node, group: own }) => {
     const replicate = t.mock.method(node, "replicate");
-    const host = { node, group: { ...own, replica: { checkpointBytes } }, fail: rethrow };
+    const host = {
+      node,
+      dataDir: temporaryDirectory(t),
+      group: { ...own, replica: { checkpointBytes } },
+      fail: rethrow,
+    };
     // The cast is safe, because the service uses the rest of the host only after errors.
     const prepared = prepare(host as unknown as ThreadHost, defaultsOf(settings));
     const {
