@@ -204,3 +204,13 @@ test("the calls on a damaged row name the damage, and work again once the row is
   table.rows.delete("page");
   assert.deepEqual([(await replace()).type, table.text("page")], ["done", "good"]);
 });
+
+test("a node without a load hook refuses an unloaded document, and logs why", async (t) => {
+  const failures: unknown[] = [];
+  const { documents, content } = await start(t, {}, { onHookFailure: (_hook, error) => failures.push(error) });
+  await content.write("page", { text: "kept" });
+  // An earlier release, which had the hook, has unloaded the document.
+  documents.documents.get("page")!.isUnloaded = true;
+  await assert.rejects(content.text("page"), /could not be loaded/);
+  assert.match(String(failures[0]), /page was unloaded, and this node has no load hook/);
+});

@@ -34,7 +34,6 @@ export interface Hindrance {
 export type OnLoaded = (hindrance: Hindrance | undefined) => void;
 
 const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
-const NO_HOOK: Hindrance = { ...NOT_LOADED, cause: "it was unloaded, and this node has no load hook" };
 /** An update without structs and without deletions. */
 const NO_CONTENT = Uint8Array.of(0, 0);
 
@@ -58,18 +57,21 @@ export class Loading {
    * with the log.
    */
   prepare(name: string, context: string | undefined, reply: OnLoaded): void {
-    const { documents, load, onUse } = this.options;
+    const { documents, load, onUse, onHookFailure } = this.options;
     onUse?.(name);
-    if (load === undefined || documents.isLoaded(name)) reply(undefined);
+    if (load === undefined && documents.documents.get(name)?.isUnloaded === true) {
+      // The content exists only in the application's database, so the document must not be served as an empty one.
+      const cause = `${name} was unloaded, and this node has no load hook`;
+      onHookFailure("load", new Error(cause));
+      reply({ ...NOT_LOADED, cause });
+    } else if (load === undefined || documents.isLoaded(name)) reply(undefined);
     else this.read(name, context, reply);
   }
 
   /** Catches up with the log and loads a document for an operator's command. */
   prepareLatest(name: string, context: string | undefined, reply: OnLoaded): void {
-    const { documents, load } = this.options;
     this.log.catchUp(name, (isCurrent) => {
       if (!isCurrent) reply(unreached(this.log));
-      else if (load === undefined && documents.documents.get(name)?.isUnloaded === true) reply(NO_HOOK);
       else this.prepare(name, context, reply);
     });
   }
