@@ -17,6 +17,7 @@ import type { Hooks } from "./hooks.ts";
 
 /** The file in a member's data directory that lists the allowed combinations, one on each line. */
 const FILE = "document-hooks";
+const COMBINATIONS = ["none", "load", "change", "load,change"];
 
 interface AllowedHooks {
   readonly combinations: readonly string[];
@@ -35,9 +36,12 @@ export function combinationOf(hooks: Hooks): string {
 export function checkAllowed(own: string, { combinations, place, remedy }: AllowedHooks, logger: Log): void {
   const allowed = combinations.map((each) => `"${each}"`).join(" or ");
   if (!combinations.includes(own)) {
+    const differsInLoad = combinations.some((each) => each.includes("load") !== own.includes("load"));
+    const risk =
+      ". If a process without load writes a document that was not imported yet, the export overwrites your row";
     const reason =
       `this process has the hooks "${own}", but ${place} allows only ${allowed}: give every instance and script the same load and change hooks. ` +
-      `To add or retire a hook on purpose, ${remedy}. A document that was written without load is never imported, so its export overwrites your row`;
+      `To add or retire a hook on purpose, ${remedy}${differsInLoad ? risk : ""}`;
     throw new ServerError({ code: "settings", reason });
   }
   if (combinations.length > 1) {
@@ -50,12 +54,17 @@ export function checkAllowed(own: string, { combinations, place, remedy }: Allow
 /**
  * Checks a member's hooks against the list in its data directory.
  * @returns A function that writes the list if there was none. Call it once the node has locked the directory.
- * @throws ServerError if the hooks are not allowed.
+ * @throws ServerError if the hooks are not allowed, or a line of the list is invalid.
  */
 export function checkDirectory(dataDir: string, hooks: Hooks, logger: Log): () => void {
   const [place, own] = [path.join(dataDir, FILE), combinationOf(hooks)];
-  const combinations = existsSync(place) ? readFileSync(place, "utf8").match(/\S+/g) : null;
+  const combinations = existsSync(place) ? readFileSync(place, "utf8").match(/\S(?:.*\S)?/g) : null;
   if (combinations === null) return () => replaceFile(place, `${own}\n`);
+  const invalid = combinations.find((line) => !COMBINATIONS.includes(line));
+  if (invalid !== undefined) {
+    const reason = `${place} has the line "${invalid}", but each line must be "${COMBINATIONS.join('" or "')}"`;
+    throw new ServerError({ code: "settings", reason });
+  }
   checkAllowed(own, { combinations, place, remedy: `add the line "${own}" to that file` }, logger);
   return () => {};
 }
