@@ -34,7 +34,7 @@ function printer(level: "warn" | "error"): Log["warn"] {
     // may call it just "it", so its name comes first. The text already mentions the other facts.
     const subject = first.peer ?? first.from;
     console[level](
-      `quorate: ${subject === undefined ? "" : `${subject}: `}${text}`,
+      `quorate: ${subject === undefined ? "" : `about ${subject}: `}${text}`,
       ...(first.err === undefined ? [] : [first.err]),
     );
   };
