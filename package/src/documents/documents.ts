@@ -354,7 +354,9 @@ export class Documents {
         while (call.isWaiting && !(await this.server.administration.catchUp()))
           await pause(RETRY_MS, { isBackground: true });
         if (!call.isWaiting) return;
-        const answer = await work(this.server.administration.guardedBy(mayWrite, options.context));
+        const answer = await work(
+          this.server.administration.guardedBy(mayWrite, options.context, () => call.isWaiting),
+        );
         if (answer.type === "done") return call.resolve(answer.value);
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
         if (answer.type === "undelivered") throw new QuorateError("unavailable", answer.reason, "unknown");

@@ -54,6 +54,8 @@ export interface AdministrationOptions {
   readonly randomId: () => number;
   /** The context for the `load` and `change` hooks, as JSON. */
   readonly context?: string | undefined;
+  /** Tells whether a caller with its own timeout still waits. It replaces the default limit of the wait for the `change` hook. */
+  readonly isWaiting?: (() => boolean) | undefined;
 }
 
 export class Administration {
@@ -71,15 +73,16 @@ export class Administration {
    * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
    * first have to wait for the `load` hook.
    * @param context - What the hooks get as their context.
+   * @param isWaiting - See {@link AdministrationOptions.isWaiting}.
    * @throws TypeError if the context is not a JSON value, or is too long.
    */
-  guardedBy(mayWrite: () => boolean, context?: unknown): Administration {
+  guardedBy(mayWrite: () => boolean, context?: unknown, isWaiting?: () => boolean): Administration {
     const log: AdministrationOptions["log"] = {
       catchUp: (name, reply) => this.log.catchUp(name, reply),
       execute: (command, reply) =>
         mayWrite() ? this.log.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
     };
-    return new Administration({ ...this.options, log, context: contextText(context) });
+    return new Administration({ ...this.options, log, context: contextText(context), isWaiting });
   }
 
   /** Resolves to whether this node has reached the log. */
@@ -238,12 +241,13 @@ export class Administration {
 
   /** @param done - The word for what the command has done to the document. */
   private replyWhenStored(name: string, done: string, answer: Answer<undefined>, reply: Reply): void {
-    const { feed } = this.options;
+    const { feed, isWaiting } = this.options;
     if (answer.type !== "done" || !feed.hasHook) return reply(answer);
-    feed.whenDelivered(name, (failure) => {
+    const onEnd = (failure: string | undefined): void => {
       const reason = `${name} is ${done} here, but the change hook has yet to store that: ${failure}`;
       reply(failure === undefined ? answer : { type: "undelivered", reason });
-    });
+    };
+    feed.whenDelivered(name, onEnd, isWaiting);
   }
 
   /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */

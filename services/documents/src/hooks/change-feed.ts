@@ -26,6 +26,8 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "hoo
   readonly changeCalls: number;
 }
 
+type FeedLog = Pick<DocumentLog, "catchUp" | "execute" | "unreachable">;
+
 /** A document with changes that the `change` hook has not confirmed yet. */
 export interface UndeliveredChange {
   readonly document: string;
@@ -46,11 +48,21 @@ interface Delivery {
    */
   firstMs: number | undefined;
   lastMs: number;
+  /** Whether the document has an `awaited` command for which the hook has not been called yet. */
+  isUrgent: boolean;
   failures: number;
   /** The message of the last failure. It is meaningful only while `failures` is above 0. */
   error: string;
   /** Cancels the timer that the delivery is waiting for, if there is one. */
   cancel: (() => void) | undefined;
+}
+
+/** Deliveries that are ready for the hook, but wait because too many calls are running. */
+interface Queue {
+  /** The deliveries, oldest first. */
+  readonly waiting: Set<Delivery>;
+  /** Number of running calls that were started from this queue. */
+  running: number;
 }
 
 /** An operator's call that waits until the hook has confirmed a version of a document. */
@@ -73,29 +85,30 @@ const FAILED_MS = 250;
  * log entry.
  */
 const RECEIPT_MS = 100;
+/** While a caller waits for the hook, its node reminds the leader of the document at this interval. */
+const REMINDER_MS = 1000;
 
 export class ChangeFeed {
   private readonly options: ChangeFeedOptions;
   private readonly hooks: HookCalls;
-  private readonly log: DocumentLog;
+  private readonly log: FeedLog;
   private readonly deliveries = new Map<string, Delivery>();
-  /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
-  private readonly due = new Set<Delivery>();
+  /** The queue for ordinary edits. It can be long, for example after an import or when the hook is new. */
+  private readonly due: Queue = { waiting: new Set(), running: 0 };
+  /** The queue for `replace`, `delete` and `restore`, whose callers would time out behind a backlog. */
+  private readonly urgent: Queue = { waiting: new Set(), running: 0 };
   /**
    * Like `due`, but for documents whose last call has failed. These retries may use only half of the concurrent calls,
    * because a call that hangs holds its slot until the timeout. The other half stays free for healthy documents.
    */
-  private readonly dueAgain = new Set<Delivery>();
+  private readonly dueAgain: Queue = { waiting: new Set(), running: 0 };
   private readonly receipts: Receipt[] = [];
   private readonly waiters = new Map<string, Set<Waiter>>();
-  /** Number of running calls, and how many of them are retries. */
-  private running = 0;
-  private retrying = 0;
   /** Whether this node calls the hook. */
   isLeading = false;
   private isFlushing = false;
 
-  constructor(options: ChangeFeedOptions, hooks: HookCalls, log: DocumentLog) {
+  constructor(options: ChangeFeedOptions, hooks: HookCalls, log: FeedLog) {
     this.options = options;
     this.hooks = hooks;
     this.log = log;
@@ -139,17 +152,20 @@ export class ChangeFeed {
       known.lastMs = nowMs;
       return;
     }
-    const delivery = { name, firstMs: nowMs, lastMs: nowMs, failures: 0, error: "", cancel: undefined };
+    const isUrgent = this.options.documents.changes.awaited(name) !== undefined;
+    const delivery = { name, firstMs: nowMs, lastMs: nowMs, isUrgent, failures: 0, error: "", cancel: undefined };
     this.deliveries.set(name, delivery);
     this.wait(delivery, this.delayOf(delivery));
   }
 
-  /** Delivers the change of an `awaited` command, without a pause for further edits or after a failure. */
+  /** Delivers the change of an `awaited` command ahead of the backlog, without a pause for further edits or after a failure. */
   onAwaited(name: string): void {
     const delivery = this.deliveries.get(name);
     if (delivery === undefined) return this.onChange(name);
-    if (delivery.cancel === undefined) return;
-    delivery.cancel();
+    delivery.isUrgent = true;
+    const wasQueued = this.due.waiting.delete(delivery) || this.dueAgain.waiting.delete(delivery);
+    if (!wasQueued && delivery.cancel === undefined) return;
+    delivery.cancel?.();
     this.wait(delivery, 0);
   }
 
@@ -160,8 +176,9 @@ export class ChangeFeed {
   /**
    * Waits, on any node, until the hook has confirmed the `awaited` commands that a document has had so far. Replies with
    * undefined then, or with the reason why it has stopped waiting. The change is still delivered in that case.
+   * @param isWaiting - Tells whether a caller with its own timeout still waits. Without it, the wait ends after twice `hookMs`.
    */
-  whenDelivered(name: string, reply: (failure: string | undefined) => void): void {
+  whenDelivered(name: string, reply: (failure: string | undefined) => void, isWaiting?: () => boolean): void {
     const { documents, clock, hookMs } = this.options;
     this.log.catchUp(name, (isCurrent) => {
       if (!isCurrent) return reply(this.log.unreachable);
@@ -169,14 +186,21 @@ export class ChangeFeed {
       if (version === undefined) return reply(undefined);
       const waiters = this.waiters.get(name) ?? new Set();
       const end: Waiter["end"] = (failure) => {
-        cancel();
-        waiters.delete(waiter);
+        if (!waiters.delete(waiter)) return;
+        cancelLimit?.();
+        stopReminders();
         if (waiters.size === 0) this.waiters.delete(name);
         reply(failure);
       };
       const waiter = { version, end };
       // Only the leader learns of a failure, so the wait needs a limit. It allows for an earlier call that is still running.
-      const cancel = clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
+      const cancelLimit = isWaiting
+        ? undefined
+        : clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
+      const stopReminders = clock.every(REMINDER_MS, () => {
+        if (isWaiting?.() === false) end("the caller has stopped waiting");
+        else this.remind(name, waiter);
+      });
       this.waiters.set(name, waiters.add(waiter));
     });
   }
@@ -191,6 +215,19 @@ export class ChangeFeed {
   flush(): void {
     this.isFlushing = true;
     this.skipWaiting();
+  }
+
+  /**
+   * Writes a receipt that confirms nothing, so that the leader sees an entry of the document and fetches it. With a log in a database, a
+   * leader that took over after the awaited command would otherwise find the document only when its turn in the backlog comes.
+   */
+  private remind(name: string, waiter: Waiter): void {
+    if (this.isLeading && this.deliveries.has(name)) return;
+    this.log.execute({ type: "delivered", receipts: [{ name, version: 0 }] }, ({ type }) => {
+      // No receipt will come if this node has skipped it by reading a snapshot, or if a database failover has lost the command.
+      if (type === "done" && this.options.documents.changes.awaited(name) === undefined)
+        waiter.end("this node had to read the document again, and may have missed the confirmation");
+    });
   }
 
   private skipWaiting(): void {
@@ -221,34 +258,38 @@ export class ChangeFeed {
   }
 
   private enqueue(delivery: Delivery): void {
-    (delivery.failures > 0 ? this.dueAgain : this.due).add(delivery);
+    const ordinary = delivery.failures > 0 ? this.dueAgain : this.due;
+    (delivery.isUrgent ? this.urgent : ordinary).waiting.add(delivery);
   }
 
   private startCalls(): void {
     const { changeCalls } = this.options;
-    const hasSlot = (): boolean => this.running < changeCalls;
-    // Start the retries first, so that a steady stream of new changes cannot starve them.
-    this.startFrom(this.dueAgain, () => hasSlot() && this.retrying < Math.max(1, changeCalls >> 1));
-    this.startFrom(this.due, hasSlot);
+    const half = Math.max(1, changeCalls >> 1);
+    // Urgent changes have priority for only half of the slots, so that a long import with `replace` cannot starve people's edits.
+    this.startFrom(this.urgent, half);
+    // Retries come before new changes, so that a steady stream of those cannot starve them.
+    this.startFrom(this.dueAgain, half);
+    this.startFrom(this.due, changeCalls);
+    this.startFrom(this.urgent, changeCalls);
   }
 
-  private startFrom(queue: Set<Delivery>, mayStart: () => boolean): void {
-    for (const delivery of queue) {
-      if (this.isLeading && !mayStart()) return;
-      queue.delete(delivery);
+  /** Starts calls from a queue until all slots are taken, or `mostCalls` of them by this queue. */
+  private startFrom(queue: Queue, mostCalls: number): void {
+    for (const delivery of queue.waiting) {
+      const running = this.urgent.running + this.dueAgain.running + this.due.running;
+      if (this.isLeading && (running >= this.options.changeCalls || queue.running >= mostCalls)) return;
+      queue.waiting.delete(delivery);
       const isPending = this.options.documents.changes.pending.has(delivery.name);
-      if (this.isLeading && isPending) this.deliver(delivery);
+      if (this.isLeading && isPending) this.deliver(delivery, queue);
       else this.deliveries.delete(delivery.name);
     }
   }
 
-  private deliver(delivery: Delivery): void {
+  private deliver(delivery: Delivery, queue: Queue): void {
     const { documents, clock, change: hook, onError } = this.options;
     const { version } = documents.changes.pending.get(delivery.name)!;
-    const retries = Number(delivery.failures > 0);
     const endCall = (): void => {
-      this.running--;
-      this.retrying -= retries;
+      queue.running--;
       this.startCalls();
     };
     const onFailure = (error: unknown): void => {
@@ -261,8 +302,8 @@ export class ChangeFeed {
         if (waiter.version <= version) waiter.end(delivery.error);
       }
     };
-    this.running++;
-    this.retrying += retries;
+    queue.running++;
+    delivery.isUrgent = false;
     delivery.firstMs = undefined;
     let change: DocumentChange;
     try {

@@ -9,6 +9,8 @@ import type { Entry, FetchAnswer, FetchedDocument } from "./table.ts";
 export class SeparateFetches {
   /** The documents in the order of their turns, with the time before which they are fetched only for a caller. */
   private readonly queue = new Map<string, { readonly failures: number; readonly dueMs: number }>();
+  /** The queued documents that are fetched even while the backlog pauses. */
+  private readonly hurried = new Set<string>();
   private current: { readonly name: string; readonly entries: Entry[]; answer?: FetchAnswer } | undefined;
   /** Whether a call is under way. That may outlast {@link clear}. */
   private isFetching = false;
@@ -26,6 +28,12 @@ export class SeparateFetches {
     this.queue.set(name, { failures: 0, dueMs: -Infinity });
   }
 
+  /** Moves a queued document ahead of the backlog, because a caller on another instance may be waiting for its export. */
+  hurry(name: string, nowMs: number): void {
+    const isDue = (this.queue.get(name)?.dueMs ?? Infinity) <= nowMs;
+    if (isDue && name !== this.current?.name) this.hurried.add(name);
+  }
+
   /**
    * Returns the document to fetch now, if any. The caller must report the result to {@link end}.
    * @param awaited - The documents for which callers wait. They come first.
@@ -33,9 +41,10 @@ export class SeparateFetches {
    */
   begin(awaited: readonly string[], wantsAll: boolean, nowMs: number): string | undefined {
     if (this.isFetching || this.hasArrived) return undefined;
-    let name = awaited.find((each) => this.has(each));
+    let name = [...awaited, ...this.hurried].find((each) => this.has(each));
     if (wantsAll) name ??= [...this.queue].find(([, { dueMs }]) => dueMs <= nowMs)?.[0];
     if (name === undefined) return undefined;
+    this.hurried.delete(name);
     this.current = { name, entries: [] };
     this.isFetching = true;
     return name;
@@ -70,5 +79,6 @@ export class SeparateFetches {
   clear(): void {
     this.current = undefined;
     this.queue.clear();
+    this.hurried.clear();
   }
 }

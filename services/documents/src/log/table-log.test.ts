@@ -70,9 +70,26 @@ function start(t: TestContext, written: readonly string[] = [], text?: string) {
   const openAll = (names: readonly string[]): void => {
     for (const name of names) log.catchUp(name, () => open.add(name));
   };
+  /** Writes a command as another instance. */
+  const writeElsewhere = (name: string, command: DocumentCommand): void => {
+    const request = {
+      era: table.era,
+      position: table.rows.position,
+      instance: "other",
+      hasHook: true,
+      epoch: 0,
+      fetch: [],
+    };
+    table.exchange(
+      { ...request, write: { ...write, commands: [{ name, command: encode(commandCodec, command) }] } },
+      nowMs,
+    );
+    log.onHint(Infinity);
+    pass(500);
+  };
   const uncompacted = () => table.rows.log.map(({ name }) => name);
   pass(100);
-  return { table, documents, link, errors, pass, execute, openAll, uncompacted };
+  return { table, documents, link, errors, pass, execute, openAll, uncompacted, writeElsewhere };
 }
 
 test("a write whose answer is lost has an unknown outcome", (t) => {
@@ -166,3 +183,14 @@ test("snapshots that cannot be packed or saved do not keep the others from being
   assert.deepEqual(uncompacted(), ["b", "d"]);
   assert.notDeepEqual(errors.splice(0), []);
 });
+
+for (const [size, text] of Object.entries({ small: "short", large: LARGE })) {
+  test(`reminders make a new leader fetch a ${size} document while its backlog pauses`, (t) => {
+    const { documents, pass, writeElsewhere } = start(t, [...namesOf("page", 300), "wanted"], text);
+    pass(20_000);
+    assert.ok(!documents.isLoaded("wanted"));
+    for (let round = 0; round < 2; round++)
+      writeElsewhere("wanted", { type: "delivered", receipts: [{ name: "wanted", version: 0 }] });
+    assert.ok(documents.changes.pending.has("wanted"));
+  });
+}

@@ -322,7 +322,7 @@ export class TableLog implements DocumentLog {
       followed.separate.onEntry(entry);
       const result = followed.apply(entry);
       if (result !== undefined) this.batch?.onApplied(entry.position, result);
-      if (this.isLeader) followed.use(entry.name);
+      if (this.isLeader && !followed.use(entry.name)) followed.separate.hurry(entry.name, clock.now());
     }
     // The fetched documents come after the entries, because they already include those.
     for (const [at, document] of news.documents.entries()) {
