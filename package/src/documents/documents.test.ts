@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, get, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
@@ -152,6 +152,38 @@ test("a start needs exactly one place for the log, and refuses the options that 
   await assert.rejects(Documents.start({ database, flags: { httpPort: 1 } }), /httpPort is not an option/);
   await assert.rejects(Documents.start({ database: "mysql://db" }), TypeError);
   await assert.rejects(Documents.start({ database, signal: AbortSignal.timeout(50) }), { code: "cancelled" });
+});
+
+test("a process starts only with hooks that a valid line of its data directory allows", async (t) => {
+  const dataDir = await newDirectory(t);
+  const start = async (hooks: object) => (await Documents.start({ dataDir, ...hooks })).close();
+  await start({});
+  await assert.rejects(start({ change() {} }), /allows only "none".*to that file$/);
+  await assert.rejects(start({ load() {} }), /allows only "none".*overwrites your row$/);
+  await writeFile(path.join(dataDir, "document-hooks"), "load, change\n");
+  await assert.rejects(start({ change() {} }), /has the line "load, change"/);
+  await writeFile(path.join(dataDir, "document-hooks"), "change \r\n\r\n");
+  await start({ change() {} });
+});
+
+test("deleting a missing document does nothing", async (t) => {
+  await using documents = await Documents.start({ dataDir: await newDirectory(t) });
+  await documents.delete("missing");
+  assert.equal(await documents.content().text("missing"), undefined);
+});
+
+test("a replacement waits for a free call of the hook for as long as its timeoutMs allows", async (t) => {
+  let failures = 0;
+  await using documents = await Documents.start({
+    dataDir: await newDirectory(t),
+    change({ document }) {
+      if (document === "failing" && failures++ === 0) throw new Error("down");
+    },
+    flags: { documentsChangeCalls: 1, documentsHookMs: 10, logLevel: "silent" },
+  });
+  // The failed call keeps the only slot for much longer than twice the hook's timeout.
+  await assert.rejects(documents.replace("failing", { text: "new" }), /down/);
+  await documents.replace("page", { text: "new" }, { timeoutMs: 60_000 });
 });
 
 async function newDirectory(t: TestContext): Promise<string> {

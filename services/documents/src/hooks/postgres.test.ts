@@ -77,3 +77,9 @@ test("a late call does not undo a deletion", async () => {
     await postgresHooks(table).change(change);
   assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "t");
 });
+
+test("the export of a deleted document inserts no row", async () => {
+  const table = new Table();
+  await postgresHooks(table).change({ document, update: typed(new Y.Doc(), ""), version: 1, isDeleted: true });
+  assert.equal(table.rows.size, 0);
+});

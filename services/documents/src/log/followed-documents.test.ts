@@ -63,3 +63,9 @@ test("an entry that comes while a snapshot is on its way needs another snapshot"
   snapshot!.end(true);
   assert.equal(followed.dueSnapshots(2 * HOUR_MS).length, 1);
 });
+
+test("a leader without a change hook marks its snapshots as undelivered, for a hook that is added later", () => {
+  const { followed, edit } = following(false);
+  edit("one");
+  assert.equal(followed.dueSnapshots(2 * HOUR_MS)[0]!.isUndelivered, true);
+});
