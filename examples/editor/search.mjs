@@ -1,6 +1,9 @@
 // A full-text index in PostgreSQL, which all copies of the application share.
 
-/** The change hook. A call can be repeated or late, so only a higher version replaces a row. */
+/**
+ * The change hook. A call can be repeated or late, so only a higher version replaces a row. A deleted note gets a row without text, which
+ * searches skip, so that a late call cannot index it again. If your application deletes rows, insert none when `isDeleted` is set.
+ */
 export async function index(db, { document, version, text }) {
   await db.query(
     `INSERT INTO search VALUES ($1, $2, $3) ON CONFLICT (note)

@@ -108,6 +108,35 @@ test("the guide's own hooks export existing and new rows, so that an empty log i
   assert.equal(await sql(check!), undefined);
 });
 
+test("the guide's change hook, added later, empties the row of a deleted document but brings no row back", async (t) => {
+  const { database, pool, sql } = await legacyDatabase(t);
+  const [migration, saving] = guide("hooks", "Save changes");
+  await pool.query(`ALTER TABLE documents RENAME TO pages; ${migration}`);
+  const first = await startInstance(t, { database });
+  for (const name of ["kept", "notes", "rowless"]) await first.content.write(name, { text: "secret" });
+  for (const name of ["notes", "rowless"]) await first.documents.delete(name);
+  await first.documents.close();
+  await sql("UPDATE hooks SET allowed = 'change'");
+  const exported = new Set<string>();
+  const start = (shown: Hooks) =>
+    startInstance(t, {
+      database,
+      async change(change) {
+        await shown.change!(change);
+        exported.add(change.document);
+      },
+    });
+  await run(saving!, { pool, Documents: { start } });
+  await until(() => exported.size === 3);
+  const { rows } = await pool.query(
+    "SELECT name, encode(data, 'escape') ~ 'secret|legacy' AS filled FROM pages ORDER BY name",
+  );
+  assert.deepEqual(rows, [
+    { name: "kept", filled: true },
+    { name: "notes", filled: false },
+  ]);
+});
+
 test("the guide's deletion in a script leaves no row, even if the row went first or never had content", async (t) => {
   const { database, pool, sql } = await legacyDatabase(t);
   const options = { database, ...postgresHooks(pool) };
