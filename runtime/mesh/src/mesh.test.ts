@@ -239,6 +239,18 @@ test("a wrong or missing secret is an error", async (t) => {
   assert.equal(a.members.length, 1);
 });
 
+test("a member that listens on both IP versions names an IPv4 peer by its IPv4 address", async (t) => {
+  const logger = new Warnings();
+  const a = await member(t, "a", {
+    listen: "[::]:0",
+    advertise: "127.0.0.1:0",
+    secret: "a secret of the mesh",
+    logger,
+  });
+  await assert.rejects(member(t, "b", { seeds: [a.address] }), { reason: "wrongSecret" });
+  assert.match(await logger.of("wrongSecret"), /^127\.0\.0\.1:\d+ has a different secret/);
+});
+
 test("a seed with another secret is an error, although another seed has answered", async (t) => {
   const secret = "a mistyped secret";
   const [old, fresh] = await Promise.all([

@@ -8,6 +8,8 @@ import { isError } from "@quorate/kernel";
 import { Socket } from "node:net";
 import { type Server, TLSSocket } from "node:tls";
 
+import { unmapped } from "./address.ts";
+
 /** Explanations for a connection that the other end closed without answering. */
 export const CLOSED_WITHOUT_ANSWER = {
   plain: "it closed the connection without an answer, as a port that requires TLS does",
@@ -124,7 +126,7 @@ export function hasLeftHandshake(error: unknown): boolean {
  * earlier.
  */
 export function endpoint(socket: Socket): string {
-  return `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? 0}`;
+  return `${unmapped(socket.remoteAddress ?? "?")}:${socket.remotePort ?? 0}`;
 }
 
 /** The TCP connection below TLS, which Node keeps in an undocumented field. */

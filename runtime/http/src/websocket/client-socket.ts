@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 
-import type { SharedBudget } from "@quorate/net";
+import { type SharedBudget, unmapped } from "@quorate/net";
 import { WebSocket } from "ws";
 
 import { SHORT_BYTES } from "../unread-responses.ts";
@@ -49,7 +49,7 @@ export class ClientSocket {
     this.connection = connection;
     this.socket = socket;
     this.buffers = buffers;
-    this.from = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.from = `${unmapped(socket.remoteAddress)}:${socket.remotePort}`;
     limitPartialMessages(connection, socket, buffers.partial);
     // This listener is needed even for a refused connection that is only closing, because an `error` event without a
     // listener crashes the process.
