@@ -37,3 +37,26 @@ test("a transfer never mixes the pieces of two snapshots", () => {
   receiver.onPiece("sender", original[1]!);
   assert.equal(receiver.takeNext()?.piece, original[1]);
 });
+
+test("an answer grows with the writes since the previous one, and shrinks to one piece when they stop", () => {
+  const bufferBytes = 1000;
+  const [replica, sender] = [new Replica(bufferBytes), new StateTransfer(bufferBytes)];
+  let offset = 0;
+
+  /** Makes some writes, pulls once, and returns the number of pieces in the answer. */
+  function piecesAfter(writes: number): number {
+    for (let i = 0; i < writes; i++)
+      replica.increment("1-a", { collection: collectionOf("counter", `c${i}`), amount: 1 });
+    replica.takeUnsent();
+    const pieces: Piece[] = [];
+    // The cast is safe because a transfer uses only these parts of the context.
+    const ctx = { choose: () => 0, sendEagerly: (_to: string, piece: Piece) => pieces.push(piece) } as unknown as Ctx;
+    sender.onPull(ctx, "receiver", { type: "pull", id: 0, offset, isRetry: false }, replica, 0);
+    for (const { rows } of pieces) offset += rows.length;
+    return pieces.length;
+  }
+
+  assert.equal(piecesAfter(2000), 1, "the writes before the snapshot do not count");
+  assert.ok(piecesAfter(10) > 1);
+  assert.equal(piecesAfter(0), 1);
+});
