@@ -68,7 +68,7 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   bequest: [15, { heir: text, held: header, actor: actorCodec, published: uint }],
   inherited: [16, { heir: text, isTaken: bool }],
   cursors: [20, { cursors: versionVectorCodec }],
-  resend: [21, { publisher: actorCodec, after: uint }],
+  resend: [21, { publisher: actorCodec, after: uint, count: uint }],
   resent: [22, { publisher: actorCodec, dropped: uint, droppedAgeMs: uint, batches: list(agedBatch) }],
   digest: [
     3,
@@ -99,7 +99,6 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
 });
 
 export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
-  // The tags 1 to 3, 6 and 8 belonged to earlier formats. They stay unused, so that their records are rejected.
   changes: [10, { changes: changesCodec }],
   state: [7, {}],
   rows: [11, { rows }],

@@ -45,6 +45,44 @@ test("a member that was cut off for minutes reports what it has missed, and goes
   assert.deepEqual(mesh.received.get("c"), ["1", "missed 2", "4"]);
 });
 
+// The simulated members have half of a real member's buffer, so 40,000 messages here stand for 80,000.
+for (const { title, latencyMs, padding, cutOff, total } of [
+  {
+    title: "a member gets all 40,000 small messages that were published one by one during a partition",
+    latencyMs: 1,
+    padding: 20,
+    cutOff: 40_000,
+    total: 40_000,
+  },
+  {
+    title: "after a break, a member with a round trip of 400 ms catches up with a publisher that stays busy",
+    latencyMs: 200,
+    padding: 500,
+    cutOff: 4000,
+    total: 24_000,
+  },
+]) {
+  test(title, () => {
+    const mesh = new Deployment(["a", "b"], 1, [latencyMs, latencyMs]);
+    const { simulation } = mesh;
+    mesh.join("a", "b");
+    simulation.runFor(3000);
+    simulation.partition(["b"]);
+    for (let i = 1; i <= total; i++) {
+      mesh.request("a", { type: "publish", topic: "news", data: `${i}`.padEnd(padding) });
+      // Two messages are published in each millisecond, each in a turn of its own.
+      simulation.runFor(i % 2);
+      if (i === cutOff) simulation.heal();
+    }
+    const received = mesh.received.get("b")!;
+    mesh.runUntil("b has the last message", () => Number(received.at(-1)) === total);
+    assert.equal(
+      received.find((text, at) => Number(text) !== at + 1),
+      undefined,
+    );
+  });
+}
+
 test("a new member receives the messages from its join on, and no earlier ones", () => {
   const mesh = started("a", "b");
   mesh.publish("a", "before");

@@ -91,7 +91,7 @@ class Peer {
   }
 }
 
-const resend = (after: number): MessagingMessage => ({ type: "resend", publisher: "p", after });
+const resend = (after: number, count = 0): MessagingMessage => ({ type: "resend", publisher: "p", after, count });
 const cursors = (cursor: number): MessagingMessage => ({ type: "cursors", cursors: VersionVector.of([["p", cursor]]) });
 
 function batchOf(first: number, writes = 0): MessageBatch {
@@ -142,9 +142,31 @@ test("a member asks again at once only if the answer has helped and was not enou
   a.ask(new Peer("b"), resend(0));
   assert.deepEqual(a.sent, []);
   a.ask(new Peer("b").receive(1), resend(0));
-  assert.deepEqual(a.sent.splice(0), [["b", resend(1)]]);
+  assert.deepEqual(a.sent.splice(0), [["b", resend(1, 4)]]);
   a.ask(new Peer("b").receive(1, 2, 3), resend(1));
   assert.deepEqual([a.got, a.sent], [[1, 2, 3], []]);
+});
+
+test("answers grow up to 4 MiB and end with the gap, while a repeated request gets a small answer", () => {
+  const [publisher, a] = [new Peer("p"), new Peer("a")];
+  const messages = [{ topic: "t", data: "x".repeat(128 << 10) }];
+  for (let first = 1; first <= 62; first++)
+    publisher.messaging.receive(publisher.ctx, "p", { ...batchOf(first), messages });
+  const sizeOfAnswer = (request: MessagingMessage): number => {
+    publisher.hear("a", request);
+    const [, answer] = publisher.sent.pop()!;
+    assert.ok(answer.type === "resent");
+    return answer.batches.length;
+  };
+  const sizes = [];
+  let [request] = a.receive(60).repairAt(INTERVAL_MS);
+  while (request !== undefined) {
+    assert.deepEqual(a.repairAt(a.now + INTERVAL_MS).map(sizeOfAnswer), [1]);
+    sizes.push(sizeOfAnswer(request));
+    a.ask(publisher, request);
+    request = a.sent.pop()?.[1];
+  }
+  assert.deepEqual(sizes, [1, 4, 16, 32, 6]);
 });
 
 test("a seed's cursors move a joining member forward, and never back", () => {

@@ -20,9 +20,16 @@
 import { type Actor, type Dot, VersionVector } from "@quorate/clocks";
 import type { NodeId } from "@quorate/kernel";
 
-import { lastOf, type MessageBatch, MessageStore, type Publication, publicationBytes } from "./message-store.ts";
+import {
+  batchBytes,
+  lastOf,
+  type MessageBatch,
+  MessageStore,
+  type Publication,
+  publicationBytes,
+} from "./message-store.ts";
 import type { Replica } from "./replica.ts";
-import type { Ctx, Member, MeshConfig, MessagingMessage } from "./vocabulary.ts";
+import type { Ctx, Member, MeshConfig, MessagingMessage, Resend } from "./vocabulary.ts";
 
 /** What this member knows about one publisher's messages. */
 interface Stream {
@@ -48,8 +55,15 @@ type Members = ReadonlyMap<Actor, Member>;
 const KEEP_INTERVALS = 60;
 /** The message buffer's size, as a multiple of `bufferBytes`. */
 const KEEP_BUFFERS = 8;
-/** Target size of a batch, and of the answer to a `resend`. */
+/** Target size of a batch, and of the answer to a `resend` that does not ask for more. */
 const BATCH_BYTES = 128 << 10;
+/**
+ * After an answer, a member asks for this many times as many messages as that answer let it deliver. A slow member's
+ * round trip can take seconds, so with answers of a fixed size it would fall ever further behind a busy publisher.
+ */
+const RESEND_GROWTH = 4;
+/** Answers stop growing at this size, so that an answer neither fills the connection nor blocks an event loop for long. */
+const RESEND_BYTES = 4 << 20;
 /**
  * We remember the last delivered sequence number for this many departed publishers, to recognize late duplicates of
  * their messages.
@@ -158,7 +172,7 @@ export class Messaging {
       return;
     }
     const { publisher } = message;
-    if (message.type === "resend") return this.resend(ctx, from, publisher, message.after);
+    if (message.type === "resend") return this.resend(ctx, from, message);
     const stream = this.streamOf(publisher);
     const before = stream.cursor;
     const droppedAt = ctx.now - message.droppedAgeMs;
@@ -171,8 +185,12 @@ export class Messaging {
       this.skip(ctx, publisher, stream, message.dropped);
     for (const { batch, ageMs } of message.batches) this.receive(ctx, from, batch, ageMs);
     // The answer has helped but was not enough, so ask for the next part at once.
-    if (stream.cursor > before && stream.cursor < stream.known && !this.blocked.has(publisher))
-      ctx.sendEagerly(from, { type: "resend", publisher, after: stream.cursor });
+    if (stream.cursor > before && stream.cursor < stream.known && !this.blocked.has(publisher)) {
+      const after = stream.cursor;
+      const missing = this.store.firstAfter(publisher, after) - 1 - after;
+      const count = Math.min(missing, RESEND_GROWTH * (after - before));
+      ctx.sendEagerly(from, { type: "resend", publisher, after, count });
+    }
   }
 
   /** Drops old messages, and gossips the cursors to `partners`. Call it once per interval. */
@@ -223,20 +241,25 @@ export class Messaging {
         const from = [stream.source, members.get(publisher)?.address][ctx.choose(2)] ?? stream.source;
         const dot = this.blocked.get(publisher);
         if (dot !== undefined) gaps.push({ from, dot });
-        else ctx.sendEagerly(from, { type: "resend", publisher, after: stream.cursor });
+        // The timer asks only for a small answer, because it also fires while a large answer is still on its way.
+        else ctx.sendEagerly(from, { type: "resend", publisher, after: stream.cursor, count: 0 });
       }
     }
     return gaps.length === 0 ? undefined : gaps[ctx.choose(gaps.length)];
   }
 
-  private resend(ctx: Ctx, to: NodeId, publisher: Actor, after: number): void {
+  private resend(ctx: Ctx, to: NodeId, { publisher, after, count }: Resend): void {
     const { store } = this;
     const first = Math.min(store.firstAfter(publisher, after), this.streamOf(publisher).cursor + 1);
     const ageOf = (publishedAt: number): number => Math.floor(ctx.now - publishedAt);
     const { last: dropped, publishedAt: droppedAt } = store.dropped.get(publisher) ?? { last: 0, publishedAt: ctx.now };
-    const batches = store
-      .run(publisher, first, BATCH_BYTES)
-      .map(({ batch, publishedAt }) => ({ batch, ageMs: ageOf(publishedAt) }));
+    const batches = [];
+    let bytes = 0;
+    for (const { batch, publishedAt } of store.run(publisher, first)) {
+      if (bytes >= (batch.first <= after + count ? RESEND_BYTES : BATCH_BYTES)) break;
+      batches.push({ batch, ageMs: ageOf(publishedAt) });
+      bytes += batchBytes(batch);
+    }
     ctx.sendEagerly(to, { type: "resent", publisher, dropped, droppedAgeMs: ageOf(droppedAt), batches });
   }
 

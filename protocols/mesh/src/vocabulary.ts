@@ -137,8 +137,7 @@ export interface Piece {
 export type MessagingMessage =
   /** The sequence number that the sender has reached for each publisher. */
   | { readonly type: "cursors"; readonly cursors: VersionVector }
-  /** Asks for a publisher's messages that follow the sequence number `after`. */
-  | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
+  | Resend
   | {
       readonly type: "resent";
       readonly publisher: Actor;
@@ -149,6 +148,15 @@ export type MessagingMessage =
       /** Each batch was published at least `ageMs` ago. */
       readonly batches: readonly { readonly batch: MessageBatch; readonly ageMs: number }[];
     };
+
+/** Asks for a publisher's messages that follow the sequence number `after`. */
+export interface Resend {
+  readonly type: "resend";
+  readonly publisher: Actor;
+  readonly after: number;
+  /** How many messages the sender wants. The answer may have more or fewer, because its size has bounds (mesh-R21). */
+  readonly count: number;
+}
 
 export type MeshMessage =
   | { readonly type: "swim"; readonly message: SwimVocabulary["Message"] }

@@ -56,7 +56,7 @@ export interface TransportEvents {
   onWarning(warning: Warning): void;
 }
 
-const VERSION = 4;
+const VERSION = 5;
 const introductionCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
@@ -78,7 +78,7 @@ const UNSENT_BYTES = 32 << 20;
  * it may merely have frozen.
  */
 const RECEIPTS = 5;
-/** A seed replaces its older connections to a joining member when that one repeats its greeting for the second time. */
+/** A seed replaces its older connections to a joining member at that member's third greeting. */
 const REDIAL_GREETINGS = 3;
 
 interface Link {
@@ -273,7 +273,8 @@ export class Transport {
     const { version, address } = decode(introductionCodec, body);
     demand(version === VERSION, `it has version ${version} of the mesh's protocol, not ${VERSION}`);
     this.learn(unmapped(socket.localAddress));
-    // A member that connects over loopback teaches us nothing, but will pass our address on.
+    // Once another member has connected, our address is final, because that member will pass it on to others. This also
+    // holds after a connection over loopback, which `learn` ignores: the provisional address then becomes the final one.
     if (address !== this.address) this.isProvisional = false;
     return address;
   }

@@ -23,7 +23,7 @@ const format: Format<MeshVocabulary, MeshNode> = {
 
 export const mesh: Subject<MeshVocabulary, MeshNode> = {
   name: "mesh",
-  version: 4,
+  version: 5,
   summary: "counters, sets, registers and presence without a leader, and the pruning of absent members",
   parameters: {
     nodes: { summary: "number of members", fallback: 4, min: 1, max: 50, swarm: [2, 3, 4, 7] },
