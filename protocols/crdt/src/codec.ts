@@ -15,6 +15,9 @@
  * the prefix that they share with the previous one, a field as its number in the schema, and the time of a write as its
  * distance from the latest one.
  *
+ * A list element's first position is written in place of its key, which follows from it (see `position-codec.ts`). A
+ * sender that has removed the element no longer knows that position, and writes "no position" and the key.
+ *
  * A delta is written directly from the state: the dots that were added, at the changed places, with a context of the
  * added and removed dots. It contains no other dots, so it can be joined to any state, in any order.
  */
@@ -25,13 +28,16 @@ import { bool, MalformedInput, Reader, text, uint, Writer } from "@quorate/kerne
 import { CausalContext } from "./causal/context.ts";
 import { counterOf, indexOf, MAX_COUNTER, pack, type PackedDot } from "./causal/dots.ts";
 import { MAX_MS, type State, type Touched, type Written } from "./causal/state.ts";
-import { type Key, Leaf, Node, type Store } from "./causal/stores.ts";
+import { isEmpty, type Key, Leaf, Node, type Store } from "./causal/stores.ts";
 import { CrdtError } from "./errors.ts";
+import { PositionReader, PositionWriter } from "./position-codec.ts";
+import { type PositionTable } from "./position-table.ts";
+import { elementKey, type Position, type Positioned } from "./position.ts";
 import { type Field, readSchema, type UsedFields, writeSchema } from "./schema.ts";
 import { MapType } from "./types/map.ts";
 import { type AnyType } from "./types/type.ts";
 
-const VERSION = 3;
+const VERSION = 4;
 
 /**
  * Maximum nesting depth of stores. It must fit JSON with {@link MAX_NESTING} levels, each of which takes four levels of
@@ -93,7 +99,8 @@ export function write(type: AnyType, state: State, extract: Extract): Uint8Array
   const used: UsedFields = new Map();
   const only = touched === undefined ? undefined : context;
   const storeAt = writer.length;
-  new StoreWriter(writer, places, only, written).write(type, state.root, touched, used);
+  const actors = indexes.map((index) => state.actors[index]!);
+  new StoreWriter(writer, actors, places, only, written).write(type, state.root, touched, used);
   const schemaAt = writer.length;
   writeSchema(writer, type, used);
   const bytes = writer.finish();
@@ -122,10 +129,21 @@ class StoreWriter {
   /** For a delta, the dots to write. If undefined, all dots are written. */
   private readonly only: CausalContext | undefined;
   private readonly latest: Written;
+  /** The actors in the encoded header. */
+  private readonly actors: readonly Actor[];
+  /** Created for the first position, because the deltas of most types have none. */
+  private positions: PositionWriter | undefined = undefined;
 
-  constructor(writer: Writer, places: readonly number[], only: CausalContext | undefined, latest: Written) {
+  constructor(
+    writer: Writer,
+    actors: readonly Actor[],
+    places: readonly number[],
+    only: CausalContext | undefined,
+    latest: Written,
+  ) {
     this.latest = latest;
     this.writer = writer;
+    this.actors = actors;
     this.places = places;
     this.only = only;
   }
@@ -158,6 +176,11 @@ class StoreWriter {
     const item = leaf.items[at];
     if (type.dated) uint.write(this.writer, this.latest.ms - (item as Written).ms);
     type.item?.write(this.writer, item);
+    if (type.positioned) this.writePosition((item as Positioned).place);
+  }
+
+  private writePosition(position: Position | undefined): void {
+    (this.positions ??= new PositionWriter(this.writer, this.actors)).write(position);
   }
 
   private compareDots(a: PackedDot, b: PackedDot): number {
@@ -175,7 +198,11 @@ class StoreWriter {
     let before = "";
     for (const key of keys) {
       let inner = used;
-      if (!(type instanceof MapType)) writeKey(writer, key, before);
+      const child = node?.children.get(key);
+      if (type.positioned) {
+        this.writePosition((child as Node | undefined)?.position);
+        if (child === undefined) writeKey(writer, key, before);
+      } else if (!(type instanceof MapType)) writeKey(writer, key, before);
       else if (typeof key === "number") writer.byte(0);
       else {
         if (!used.has(key)) used.set(key, { number: used.size + 1, inner: new Map() });
@@ -184,7 +211,7 @@ class StoreWriter {
         inner = field.inner;
       }
       if (typeof key === "string") before = key;
-      this.write(type.child(key), node?.children.get(key), touched?.children?.get(key), inner);
+      this.write(type.child(key), child, touched?.children?.get(key), inner);
     }
   }
 }
@@ -217,7 +244,7 @@ function isHighSurrogate(code: number): boolean {
 export type Intern = (actor: Actor) => number;
 
 /** Decodes a state or a delta of a schema. @throws CrdtError `malformed` or `wrongType` */
-export function read(input: Uint8Array, type: AnyType, intern: Intern): Incoming {
+export function read(input: Uint8Array, type: AnyType, table: PositionTable, intern: Intern): Incoming {
   if (!ArrayBuffer.isView(input)) {
     throw new CrdtError(
       "malformed",
@@ -225,27 +252,27 @@ export function read(input: Uint8Array, type: AnyType, intern: Intern): Incoming
     );
   }
   try {
-    return readAll(new Reader(input), type, intern);
+    return readAll(new Reader(input), type, table, intern);
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CrdtError("malformed", `not a state or a delta: ${error.message}`);
   }
 }
 
-function readAll(reader: Reader, known: AnyType, intern: Intern): Incoming {
+function readAll(reader: Reader, known: AnyType, table: PositionTable, intern: Intern): Incoming {
   if (reader.byte() !== VERSION) throw new MalformedInput("unknown format version");
   const written = { ms: uint.read(reader), count: uint.read(reader) };
   if (written.ms > MAX_MS || written.count >= COUNTS) throw new MalformedInput("time out of range");
   const count = uint.read(reader);
   if (count > reader.left) throw new MalformedInput("more actors than bytes");
   const indexes: number[] = [];
+  const actors: Actor[] = [];
   const required: Actor[] = [];
   const starts: number[] = [];
-  let before = "";
   for (let i = 0; i < count; i++) {
     const actor = actorCodec.read(reader);
-    if (actor <= before) throw new MalformedInput("actors out of order");
-    before = actor;
+    if (i > 0 && actor <= actors[i - 1]!) throw new MalformedInput("actors out of order");
+    actors.push(actor);
     indexes.push(intern(actor));
     starts.push(uint.read(reader));
     if (starts[i]! > 0) required.push(actor);
@@ -259,7 +286,7 @@ function readAll(reader: Reader, known: AnyType, intern: Intern): Incoming {
     context.merge(taken);
   }
   const { type, fields } = readSchema(reader, known);
-  const stores = new StoreReader(reader, indexes, context, written);
+  const stores = new StoreReader(reader, new PositionReader(reader, actors, table), indexes, context, written);
   const store = stores.read(type, fields, MAX_DEPTH);
   if (reader.left > 0) throw new MalformedInput("bytes after the end");
   for (const dot of stores.amended) stores.seen.delete(dot);
@@ -287,6 +314,7 @@ function readRanges(reader: Reader, context: CausalContext, index: number, start
 
 class StoreReader {
   private readonly reader: Reader;
+  private readonly positions: PositionReader;
   /** Maps an actor's position in the encoded header to the replica's index of that actor. */
   private readonly indexes: readonly number[];
   private readonly context: CausalContext;
@@ -295,9 +323,16 @@ class StoreReader {
   readonly seen = new Set<PackedDot>();
   readonly amended: PackedDot[] = [];
 
-  constructor(reader: Reader, indexes: readonly number[], context: CausalContext, latest: Written) {
+  constructor(
+    reader: Reader,
+    positions: PositionReader,
+    indexes: readonly number[],
+    context: CausalContext,
+    latest: Written,
+  ) {
     this.latest = latest;
     this.reader = reader;
+    this.positions = positions;
     this.indexes = indexes;
     this.context = context;
   }
@@ -325,6 +360,7 @@ class StoreReader {
       const distance = type.dated ? uint.read(reader) : 0;
       const item = type.item?.read(reader);
       if (type.dated) this.restoreDate(item as Written, distance);
+      if (type.positioned) this.restorePlace(item as Positioned);
       if (type.isAmended?.(item) === true) this.amended.push(dot);
       leaf.insert(dot, item);
     }
@@ -344,6 +380,13 @@ class StoreReader {
     item.ms = latest.ms - distance;
   }
 
+  /** Sets a decoded move's target, which follows the rest of the item. */
+  private restorePlace(item: { place: Position }): void {
+    const place = this.positions.read();
+    if (place === undefined) throw new MalformedInput("a move without a position");
+    item.place = place;
+  }
+
   private readNode(type: AnyType, fields: readonly Field[], depth: number): Node {
     const { reader } = this;
     const header = uint.read(reader);
@@ -354,13 +397,18 @@ class StoreReader {
     let before: Key | undefined;
     for (let i = 0; i < count; i++) {
       const field = type instanceof MapType ? readField(reader, fields) : undefined;
-      const key: Key = field?.name ?? readKey(reader, typeof before === "string" ? before : "");
+      const position = type.positioned ? this.positions.read() : undefined;
+      const name = position === undefined ? field?.name : elementKey(position);
+      const key: Key = name ?? readKey(reader, typeof before === "string" ? before : "");
       if (before !== undefined && compareKeys(before, key) >= 0) {
         throw new MalformedInput("keys out of order");
       }
       if (!type.isKey(key)) throw new MalformedInput("a key that is not in the schema");
       before = key;
-      node.children.set(key, this.read(type.child(key), field?.inner ?? fields, depth - 1));
+      const child = this.read(type.child(key), field?.inner ?? fields, depth - 1);
+      if (position !== undefined) (child as Node).position = position;
+      else if (type.positioned && !isEmpty(child)) throw new MalformedInput("a list element without a position");
+      node.children.set(key, child);
     }
     return node;
   }

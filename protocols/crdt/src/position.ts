@@ -1,6 +1,6 @@
 /**
- * Dense position identifiers for lists: between any two there is another one. Each is a string, and sorting the strings
- * gives the order of the list. Positions are self-contained, so removed elements leave no tombstones.
+ * Dense position identifiers for lists: between any two there is another one. A position can be compared
+ * with any other without knowing the rest of the list, so removed elements leave no tombstones.
  *
  * As in Fugue (Weidner and Kleppmann, _The art of the Fugue: minimizing interleaving in collaborative text editing_,
  * 2023), the elements form a tree, in which each has a sublist on its left and one on its right. A position is the path
@@ -14,20 +14,31 @@
  *
  * A new position depends only on its neighbours and on the dot of its insertion. A replica therefore makes the same
  * positions whether or not it has been reloaded.
+ *
+ * Paths can get long. If a to-do list keeps its finished items below the open ones, each item adds a step at the
+ * boundary between the two. So a position holds only its last step, and points to its parent for the rest. Positions
+ * share their ancestors both in memory (`position-table.ts`) and in a message (`position-codec.ts`).
  */
 
-import { type Dot } from "@quorate/clocks";
+import { type Actor, compareActors, type Dot } from "@quorate/clocks";
 
-/** Where a path continues after a step: in the element's left sublist, nowhere, or in its right sublist. */
-const LEFT = "0";
-const HERE = "1";
-const RIGHT = "2";
+/** The two sublists of an element. The element itself sorts between them, as 0. */
+export const LEFT = -1;
+export const RIGHT = 1;
+type Side = typeof LEFT | typeof RIGHT;
 
-/** One step of a path. Its fields are written, and therefore sorted, in this order. */
-interface Step {
+/** The limit of ranks in both directions. An insertion moves a rank by one, so only forged positions come near it. */
+export const MAX_RANK: number = 2 ** 48;
+
+/** The last step of a path. Steps with the same parent are sorted by their other fields, in this order. */
+export interface Step {
+  /** The element in whose sublist the step lies, or `undefined` in the top-level list. */
+  readonly parent: Position | undefined;
+  /** Which of the parent's sublists the step lies in. The top-level list counts as `LEFT`. */
+  readonly side: Side;
   readonly rank: number;
-  /** The actor that owns the branch, with colons escaped. */
-  readonly owner: string;
+  /** The actor that owns the branch. */
+  readonly owner: Actor;
   /** The counter of the dot with which the owner started the branch. */
   readonly start: number;
   /**
@@ -35,43 +46,148 @@ interface Step {
    * at the front. Counters only grow, so a new offset lies beyond all earlier ones, also those of removed elements.
    */
   readonly offset: number;
-  readonly side: string;
+}
+
+/** A leaf's item that holds a position, namely the target of a move in a list or a tree. */
+export interface Positioned {
+  readonly place: Position;
+}
+
+/** A step that a `PositionTable` has interned. It is frozen, so that copies of a replica share it (K2). */
+export class Position implements Step {
+  readonly parent: Position | undefined;
+  readonly side: Side;
+  readonly rank: number;
+  readonly owner: Actor;
+  readonly start: number;
+  readonly offset: number;
+  /** The number of ancestors. */
+  readonly depth: number;
+  /** Identifies the position within its table. It is never sent, and has no effect on the order. */
+  readonly serial: number;
+  /** Hidden from the kernel's `fingerprint`, which would take exponential time to follow both this and `parent`. */
+  readonly #jump: Position;
+
+  constructor({ parent, side, rank, owner, start, offset }: Step, serial: number) {
+    this.parent = parent;
+    this.side = side;
+    this.rank = rank;
+    this.owner = owner;
+    this.start = start;
+    this.offset = offset;
+    this.depth = parent === undefined ? 0 : parent.depth + 1;
+    this.serial = serial;
+    this.#jump = parent === undefined ? this : jumpBelow(parent);
+    Object.freeze(this);
+  }
+
+  /**
+   * A shortcut to an ancestor, with which any ancestor can be reached in a logarithmic number of hops (Myers, _An
+   * applicative random-access stack_, 1983). A top-level position jumps to itself.
+   */
+  get jump(): Position {
+    return this.#jump;
+  }
+
+  /** A replica compares items by their JSON text. The serial stands in for the path, which could overflow the stack. */
+  toJSON(): number {
+    return this.serial;
+  }
+}
+
+/** Chooses the jump of a parent's children. If the parent's next two jumps are equally long, it spans them both. */
+function jumpBelow(parent: Position): Position {
+  const { jump } = parent;
+  return parent.depth - jump.depth === jump.depth - jump.jump.depth ? jump.jump : parent;
+}
+
+/** Returns a negative number if `a` comes before `b` in the list, and 0 if they are equal. It takes O(log depth) hops. */
+export function comparePositions(a: Position, b: Position): number {
+  if (a === b) return 0;
+  let x = ancestorAt(a, b.depth);
+  let y = ancestorAt(b, a.depth);
+  // One position lies in a sublist of the other, so the side of that sublist decides.
+  if (x === y) return x === b ? ancestorAt(a, b.depth + 1).side : -ancestorAt(b, a.depth + 1).side;
+  while (x.parent !== y.parent) {
+    const canJump = x.jump !== y.jump;
+    x = canJump ? x.jump : x.parent!;
+    y = canJump ? y.jump : y.parent!;
+  }
+  // Two objects can stand for the same step, if a cached order still holds a position that the table has dropped.
+  return compareSteps(x, y) || comparePaths(pathTo(a), pathTo(b));
+}
+
+/** Returns the ancestor at a depth, or the position itself if it is no deeper than that. */
+function ancestorAt(position: Position, depth: number): Position {
+  let at = position;
+  while (at.depth > depth) at = at.jump.depth >= depth ? at.jump : at.parent!;
+  return at;
+}
+
+function compareSteps(a: Step, b: Step): number {
+  return (
+    a.side - b.side || a.rank - b.rank || compareActors(a.owner, b.owner) || a.start - b.start || a.offset - b.offset
+  );
+}
+
+function comparePaths(a: readonly Step[], b: readonly Step[]): number {
+  for (let depth = 0; ; depth++) {
+    const [x, y] = [a[depth], b[depth]];
+    if (x === undefined || y === undefined) return (x?.side ?? 0) - (y?.side ?? 0);
+    const order = compareSteps(x, y);
+    if (order !== 0) return order;
+  }
+}
+
+/** Returns a position's ancestors from the top down, followed by the position itself. */
+export function pathTo(position: Position | undefined): readonly Position[] {
+  const upwards: Position[] = [];
+  for (let at = position; at !== undefined; at = at.parent) upwards.push(at);
+  return upwards.toReversed();
+}
+
+/** The counter of the dot with which the owner created a step. */
+export function counterAt({ start, offset }: Step): number {
+  return start + Math.abs(offset);
 }
 
 /**
- * Creates a position between two neighbours. It is at most one step longer than the path to where they part.
+ * The key of the list element that was inserted at a position. It names the insertion's dot. The counter's length
+ * precedes its digits, so that an actor's keys sort in the order of insertion, in which their steps encode best.
+ */
+export function elementKey(position: Position): string {
+  const digits = counterAt(position).toString(36);
+  return [position.owner, ".", digits.length, digits].join("");
+}
+
+/**
+ * Chooses the step to a new position between two neighbours, which must be in the same table. The new position is at
+ * most one level below the place where their paths part.
  *
  * @param left - The position before, `undefined` at the start.
  * @param right - The position after, `undefined` at the end.
  * @param dot - The dot of the insertion or move. It makes the position unique, so it must not be used for another one.
  */
-export function between(left: string | undefined, right: string | undefined, dot: Dot): string {
-  const [lefts, rights] = [parse(left ?? "")!, parse(right ?? "")!];
+export function between(left: Position | undefined, right: Position | undefined, dot: Dot): Step {
+  const [lefts, rights] = [pathTo(left), pathTo(right)];
   let depth = 0;
-  while (continueTogether(lefts[depth], rights[depth])) depth++;
-  const shared = lefts.slice(0, depth);
+  while (isSameSublist(lefts[depth + 1], rights[depth + 1])) depth++;
   const [before, after] = [lefts[depth], rights[depth]];
   if (before === undefined || after === undefined || hasRoom(before, after, dot)) {
-    return format([...shared, stepBetween(before, after, dot)]);
+    return stepBetween(before ?? { parent: undefined, side: LEFT }, before, after, dot);
   }
   // Go one level down along one neighbour's path. The new element is at an end of that sublist, where there is room.
-  if (followsRight(before, after)) {
-    const side = after.side === HERE ? LEFT : after.side;
-    return format([...shared, { ...after, side }, stepBetween(undefined, rights[depth + 1], dot)]);
+  // If both paths pass the same element and the left one ends there, only the right one leads into the gap.
+  if (before === after ? before === left : isNewerOnBranch(after, before)) {
+    const next = rights[depth + 1];
+    return stepBetween(next ?? { parent: after, side: LEFT }, undefined, next, dot);
   }
-  const side = before.side === HERE ? RIGHT : before.side;
-  return format([...shared, { ...before, side }, stepBetween(lefts[depth + 1], undefined, dot)]);
+  const next = lefts[depth + 1];
+  return stepBetween(next ?? { parent: before, side: RIGHT }, next, undefined, dot);
 }
 
-/** Whether a received string is a valid position. */
-export function isPosition(text: string): boolean {
-  return text !== "" && parse(text) !== undefined;
-}
-
-/** Whether two steps in one list lead into the same sublist. */
-function continueTogether(a: Step | undefined, b: Step | undefined): boolean {
-  if (a === undefined || b === undefined) return false;
-  return isSameBranch(a, b) && a.offset === b.offset && a.side === b.side && a.side !== HERE;
+function isSameSublist(a: Step | undefined, b: Step | undefined): boolean {
+  return a !== undefined && b !== undefined && a.parent === b.parent && a.side === b.side;
 }
 
 function isSameBranch(a: Step, b: Step): boolean {
@@ -84,87 +200,35 @@ function hasRoom(before: Step, after: Step, dot: Dot): boolean {
   return isOwn(before, dot) || isOwn(after, dot) || before.rank + 1 < after.rank;
 }
 
-/** Extends a neighbour's branch if the dot's actor owns it, and otherwise starts a new branch. */
-function stepBetween(before: Step | undefined, after: Step | undefined, dot: Dot): Step {
-  if (before !== undefined && isOwn(before, dot)) return { ...before, offset: dot.counter - before.start, side: HERE };
-  if (after !== undefined && isOwn(after, dot)) return { ...after, offset: after.start - dot.counter, side: HERE };
-  const rank = before !== undefined ? before.rank + 1 : after !== undefined ? after.rank - 1 : 0;
-  return { rank, owner: ownerOf(dot), start: dot.counter, offset: 0, side: HERE };
-}
-
-/** Whether a new element that has no room between two steps goes below the right one, and not below the left one. */
-function followsRight(before: Step, after: Step): boolean {
-  if (!isSameBranch(before, after)) return false;
-  // Both paths pass the same element. If the left one ends there, the right one leads into its right sublist.
-  if (before.offset === after.offset) return before.side === HERE;
-  // Choose the newer element. It may be part of the current run, while others may be inserting below the older one.
-  return Math.abs(after.offset) > Math.abs(before.offset);
-}
-
-function isOwn(step: Step, dot: Dot): boolean {
-  return step.owner === ownerOf(dot);
-}
-
-function ownerOf({ actor }: Dot): string {
-  return actor.replaceAll(/[%:]/g, (special) => (special === "%" ? "%p" : "%c"));
-}
-
-/** Writes a path. To keep it short, a step leaves out its owner if the previous step has the same one. */
-function format(steps: readonly Step[]): string {
-  const texts = steps.map(({ rank, owner, start, offset, side }, depth) => {
-    const name = owner === steps[depth - 1]?.owner ? "" : owner;
-    return `${integerText(rank)}${name}:${integerText(start)}${integerText(offset)}${side}`;
-  });
-  return texts.join("");
-}
-
-/** Splits a position into its steps. It returns `undefined` for a text that {@link format} cannot have written. */
-function parse(text: string): readonly Step[] | undefined {
-  const steps: Step[] = [];
-  let at = 0;
-  const readInteger = (): number => {
-    const from = at;
-    at += 1 + Math.abs(text.charCodeAt(at) - ZERO);
-    return integerOf(text.slice(from, at));
-  };
-  while (at < text.length) {
-    const rank = readInteger();
-    const colon = text.indexOf(":", at);
-    const [name, previous] = [text.slice(at, colon), steps.at(-1)?.owner ?? ""];
-    if (colon < 0 || name === previous) return undefined;
-    at = colon + 1;
-    const [start, offset, side] = [readInteger(), readInteger(), text.charAt(at++)];
-    if (Number.isNaN(rank + start + offset)) return undefined;
-    if (at === text.length ? side !== HERE : side !== LEFT && side !== RIGHT) return undefined;
-    steps.push({ rank, owner: name || previous, start, offset, side });
+/** Within the given sublist, extends a neighbour's branch if the dot's actor owns it, and otherwise starts a new branch. */
+function stepBetween(
+  { parent, side }: Pick<Step, "parent" | "side">,
+  before: Step | undefined,
+  after: Step | undefined,
+  dot: Dot,
+): Step {
+  const { actor: owner, counter } = dot;
+  if (before !== undefined && isOwn(before, dot)) {
+    return { parent, side, rank: before.rank, owner, start: before.start, offset: counter - before.start };
   }
-  return steps;
+  if (after !== undefined && isOwn(after, dot)) {
+    return { parent, side, rank: after.rank, owner, start: after.start, offset: after.start - counter };
+  }
+  const wanted = before !== undefined ? before.rank + 1 : after !== undefined ? after.rank - 1 : 0;
+  // Beside a forged rank at the limit, it is better to misplace the element than to save a state that cannot be loaded.
+  const rank = Math.abs(wanted) > MAX_RANK ? Math.sign(wanted) * MAX_RANK : wanted;
+  return { parent, side, rank, owner, start: counter, offset: 0 };
 }
 
 /**
- * An integer starts with a letter that tells its sign and its number of digits. `n` is zero, which has no digits. `o`,
- * `p`, … mean a positive integer of 1, 2, … digits, and `m`, `l`, … a negative one.
+ * Whether `a` was added to the same branch later than `b`. An insertion between the two goes below the newer one,
+ * because that may be part of the current run, while other actors may be inserting below the older one.
  */
-const ZERO = "n".charCodeAt(0);
-
-/** Integers with more digits are rejected, so they stay below 2^53. */
-const MAX_DIGITS = 10;
-
-/** Formats an integer as a string that sorts like the number. Its digits are in base 36, and complemented if it is negative. */
-function integerText(value: number): string {
-  const digits = value === 0 ? "" : Math.abs(value).toString(36);
-  if (value >= 0) return String.fromCharCode(ZERO + digits.length) + digits;
-  return String.fromCharCode(ZERO - digits.length) + complement(digits);
+function isNewerOnBranch(a: Step, b: Step): boolean {
+  return isSameBranch(a, b) && counterAt(a) > counterAt(b);
 }
 
-/** The inverse of {@link integerText}. It returns NaN for any other text. */
-function integerOf(text: string): number {
-  const digits = text.slice(1);
-  if (digits.length > MAX_DIGITS) return NaN;
-  const value = text.charCodeAt(0) < ZERO ? -parseInt(complement(digits), 36) : parseInt(digits || "0", 36);
-  return integerText(value) === text ? value : NaN;
-}
-
-function complement(digits: string): string {
-  return digits.replaceAll(/./g, (digit) => (35 - parseInt(digit, 36)).toString(36));
+/** Whether the dot may extend a step's branch. Extending a forged step from the actor's future would give a wrong key. */
+function isOwn(step: Step, dot: Dot): boolean {
+  return step.owner === dot.actor && counterAt(step) < dot.counter;
 }

@@ -318,6 +318,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     const { state, limits } = this;
     if (!this.hasEdited && state.actors.length > limits.actors) throw tooManyActors(limits.actors);
     state.begin(wallMs);
+    state.positions.sweepIfDue(state.root);
   }
 
   private get hasEdited(): boolean {
@@ -356,7 +357,9 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   private read(bytes: Uint8Array): Incoming {
-    return read(bytes, this.stored, (actor) => {
+    const { positions, root } = this.state;
+    positions.sweepIfDue(root);
+    return read(bytes, this.stored, positions, (actor) => {
       if (this.state.actors.length === INDEXES && !this.state.indexes.has(actor)) throw tooManyActors(MAX_ACTORS);
       return this.state.intern(actor);
     });
@@ -430,11 +433,12 @@ function exceeds(limit: number, seen: CausalContext, heard: CausalContext): bool
 }
 
 /**
- * Throws `duplicateActor` if the two stores have different items for one dot. A dot identifies one change, so two
- * replicas must have used the same actor.
+ * Throws `duplicateActor` if the two stores have different items or positions for one dot. A dot identifies one
+ * change, so two replicas must have used the same actor.
  */
 function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   if (!(theirs instanceof Leaf)) {
+    if (theirs.position !== undefined && theirs.position !== (mine as Node).position) throw reusedDot();
     for (const [key, their] of theirs.children) {
       const child = (mine as Node).children.get(key);
       if (child !== undefined) checkSame(type.child(key), child, their);
@@ -445,12 +449,15 @@ function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   const { dots, items } = mine as Leaf;
   for (const [i, dot] of theirs.dots.entries()) {
     const at = dots.indexOf(dot);
-    if (at < 0 || isSame(items[at], theirs.items[i])) continue;
-    throw new CrdtError(
-      "duplicateActor",
-      "two different changes have the same dot, so two replicas use the same actor: one of them must change its actor",
-    );
+    if (at >= 0 && !isSame(items[at], theirs.items[i])) throw reusedDot();
   }
+}
+
+function reusedDot(): CrdtError {
+  return new CrdtError(
+    "duplicateActor",
+    "two different changes have the same dot, so two replicas use the same actor: one of them must change its actor",
+  );
 }
 
 /** Compares two items by their JSON text, which works because items are JSON with little nesting. */

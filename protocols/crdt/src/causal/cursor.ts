@@ -3,6 +3,7 @@
  * path are created and removed.
  */
 
+import { type Position } from "../position.ts";
 import { type PackedDot } from "./dots.ts";
 import { type State, type Touched } from "./state.ts";
 import { eachDot, isEmpty, type Key, Leaf, Node, noteChange, outdate, type Shape, type Store } from "./stores.ts";
@@ -12,16 +13,19 @@ export class Cursor {
   readonly shape: Shape;
   readonly parent: Cursor | undefined;
   readonly key: Key;
+  /** Only for an element of a list: its first position, which is needed to create the element's store. */
+  private readonly position: Position | undefined;
 
-  constructor(state: State, shape: Shape, parent?: Cursor, key: Key = 0) {
+  constructor(state: State, shape: Shape, parent?: Cursor, key: Key = 0, position?: Position) {
     this.state = state;
     this.shape = shape;
     this.parent = parent;
     this.key = key;
+    this.position = position;
   }
 
-  child(key: Key): Cursor {
-    return new Cursor(this.state, this.shape.child(key), this, key);
+  child(key: Key, position?: Position): Cursor {
+    return new Cursor(this.state, this.shape.child(key), this, key, position);
   }
 
   /** The store at this path, if there is one. */
@@ -47,7 +51,7 @@ export class Cursor {
     const { children } = this.parent.open() as Node;
     let store = children.get(this.key);
     if (store === undefined) {
-      store = this.shape.leaf ? new Leaf() : new Node();
+      store = this.shape.leaf ? new Leaf() : new Node(this.position && this.state.positions.restore(this.position));
       children.set(this.key, store);
     }
     return store;

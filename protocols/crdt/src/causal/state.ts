@@ -11,6 +11,7 @@
 import { type Actor, compareActors, COUNTS, type Dot, VersionVector } from "@quorate/clocks";
 import { invariant } from "@quorate/kernel";
 
+import { PositionTable } from "../position-table.ts";
 import { CausalContext } from "./context.ts";
 import { indexOf, INDEXES, MAX_COUNTER, pack, type PackedDot } from "./dots.ts";
 import { Removals } from "./removals.ts";
@@ -70,6 +71,8 @@ export class State {
   readonly root: Store;
   /** What recent changes have removed, for replicas that catch up by version. */
   readonly removals: Removals = new Removals();
+  /** The positions of all lists and trees in `root`. */
+  readonly positions: PositionTable = new PositionTable();
 
   /** The hybrid logical clock: the latest time that the replica has written or merged. */
   ms = 0;

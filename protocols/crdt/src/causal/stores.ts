@@ -9,6 +9,7 @@
  * A dot that is in the context but in no store has been removed, so joins need no other tombstones.
  */
 
+import { type Position } from "../position.ts";
 import { type CausalContext } from "./context.ts";
 import { type PackedDot } from "./dots.ts";
 
@@ -67,6 +68,12 @@ export class Node {
   observed = false;
   /** The keys under which something has changed since observers were last told. */
   unreported: Set<Key> | undefined = undefined;
+  /** Only for an element of a list: the position at which it was inserted. */
+  position: Position | undefined;
+
+  constructor(position?: Position) {
+    this.position = position;
+  }
 }
 
 /** The base of a node's cache. Each type adds its own fields, and `outdated` is set when the node's children change. */
@@ -134,7 +141,7 @@ export function join(shape: Shape, mine: Store, theirs: Store, seen: CausalConte
       outdate(mine, key);
       continue;
     }
-    const child = known ?? (childShape.leaf ? new Leaf() : new Node());
+    const child = known ?? (their instanceof Leaf ? new Leaf() : new Node(their.position));
     if (!join(childShape, child, their, seen, heard)) continue;
     changed = true;
     outdate(mine, key);

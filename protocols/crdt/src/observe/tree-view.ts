@@ -6,6 +6,7 @@
 
 import { type State } from "../causal/state.ts";
 import { type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
+import { type Position } from "../position.ts";
 import { type Path } from "../types/json.ts";
 import { MOVES, type NodeName, ROOT, type TreeNode, type TreeType, VALUE } from "../types/tree.ts";
 import { type AnyType } from "../types/type.ts";
@@ -16,14 +17,14 @@ import { changedKeys, partOf, type View } from "./view.ts";
 interface Shown {
   readonly name: NodeName;
   readonly parent: Shown | undefined;
-  readonly place: string;
+  readonly place: Position | undefined;
   readonly value: View | undefined;
   index: number;
   children: readonly Shown[];
 }
 
 export function treeView(type: TreeType<AnyType>, state: State, viewOf: (value: Store | undefined) => View): View {
-  const root: Shown = { name: ROOT, parent: undefined, place: "", value: undefined, index: 0, children: [] };
+  const root: Shown = { name: ROOT, parent: undefined, place: undefined, value: undefined, index: 0, children: [] };
   let visible = new Map<Key, Shown>();
   /**
    * For each node, the dots (ids) of its moves, joined into a string. The tree's shape can only change if one of these

@@ -1,20 +1,20 @@
 /**
  * A list whose elements can be inserted, edited, moved and removed.
  *
- * An element's key is its initial position (see `position.ts`). A move writes a new position into a last-writer-wins
+ * An element keeps the position of its insertion (`position.ts`). A move writes a new position into a last-writer-wins
  * register (Kleppmann, _Moving elements in list CRDTs_, 2020), so an element that is moved twice concurrently appears
  * only once. A removal wins over a concurrent move. An edit wins over a concurrent removal, as in maps, and the element
  * then returns with only the edited part.
  */
 
-import { type Codec, MalformedInput, text } from "@quorate/kernel";
+import { type Codec, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
-import { type State } from "../causal/state.ts";
+import { type State, type Written } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between, isPosition } from "../position.ts";
+import { between, elementKey, type Position, type Positioned } from "../position.ts";
 import { checkIndex } from "../values.ts";
-import { datedCodec, lastOf } from "./register.ts";
+import { lastOf } from "./register.ts";
 import { Sequence } from "./sequence.ts";
 import {
   type AnyType,
@@ -37,18 +37,14 @@ const PRESENCE = 0;
 const MOVED = 1;
 export const VALUE = 2;
 
-/** Encodes a position; decoding validates it. */
-export const placeCodec: Codec<string> = {
-  write: (writer, place) => text.write(writer, place),
-  read(reader) {
-    const place = text.read(reader);
-    if (!isPosition(place)) throw new MalformedInput("invalid position in a list");
-    return place;
-  },
+/** Encodes a move without its milliseconds and its position, which `codec.ts` writes itself. */
+const moveCodec: Codec<Written> = {
+  write: (writer, move) => uint.write(writer, move.count),
+  read: (reader) => ({ ms: 0, count: uint.read(reader), place: undefined }),
 };
 
 /** The position to which an element was moved: a last-writer-wins register. */
-const moved = leafType({ name: "moved", dated: true, item: datedCodec(placeCodec), read: hidden, open: hidden });
+const moved = leafType({ name: "moved", dated: true, positioned: true, item: moveCodec, read: hidden, open: hidden });
 
 class ElementType extends Type<undefined, undefined> {
   readonly leaf = false;
@@ -120,15 +116,16 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
 
   /** A handle on the element at an index, to read and edit it. */
   at(index: number): HandleOf<T> {
-    return this.elementHandle(this.keyAt(index));
+    return this.elementHandle(this.elementAt(index));
   }
 
   /** Inserts a new element without content before the one at `index`, or at the end. */
   insert(index: number): HandleOf<T> {
     checkIndex(index, this.length);
     const place = this.placeFor(index);
-    this.cursor.child(place).child(PRESENCE).add();
-    return this.elementHandle(place);
+    const element = this.cursor.child(elementKey(place), place);
+    element.child(PRESENCE).add();
+    return this.elementHandle(element);
   }
 
   push(): HandleOf<T> {
@@ -136,36 +133,35 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   }
 
   remove(index: number): void {
-    this.cursor.child(this.keyAt(index)).clear();
+    this.elementAt(index).clear();
   }
 
   /** Moves the element at `from` so that its new index is `to`. */
   move(from: number, to: number): void {
-    const key = this.keyAt(from);
+    const element = this.elementAt(from);
     checkIndex(to, this.length - 1);
     if (from === to) return;
     const place = this.placeFor(to > from ? to + 1 : to);
     const written = this.cursor.state.wallTime();
-    this.cursor
-      .child(key)
-      .child(MOVED)
-      .replace({ ...written, value: place });
+    element.child(MOVED).replace({ ...written, place });
   }
 
-  private elementHandle(key: string): HandleOf<T> {
-    return this.list.elements.handle(this.cursor.child(key).child(VALUE)) as HandleOf<T>;
+  private elementHandle(element: Cursor): HandleOf<T> {
+    return this.list.elements.handle(element.child(VALUE)) as HandleOf<T>;
   }
 
-  private keyAt(index: number): string {
+  private elementAt(index: number): Cursor {
     const key = this.order()?.elements.at(index)?.key;
     if (key === undefined) throw new RangeError("the index is out of range");
-    return key;
+    const element = this.cursor.peekNode()!.children.get(key) as Node;
+    return this.cursor.child(key, element.position);
   }
 
   /** Creates a position between the elements at `index - 1` and `index`. */
-  private placeFor(index: number): string {
+  private placeFor(index: number): Position {
     const elements = this.order()?.elements;
-    return between(elements?.at(index - 1)?.place, elements?.at(index)?.place, this.cursor.state.nextDot);
+    const { positions, nextDot } = this.cursor.state;
+    return positions.intern(between(elements?.at(index - 1)?.place, elements?.at(index)?.place, nextDot));
   }
 
   private order(): Order | undefined {
@@ -178,6 +174,7 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
   readonly leaf = false;
   readonly name: string;
   override readonly collects = true;
+  override readonly positioned = true;
   readonly elements: T;
   private readonly element: ElementType;
 
@@ -194,7 +191,7 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
   }
 
   isKey(key: Key): boolean {
-    return typeof key === "string" && isPosition(key);
+    return typeof key === "string";
   }
 
   read(store: Store | undefined, state: State): readonly ValueOf<T>[] {
@@ -211,17 +208,17 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
   }
 
   /** Returns the current position of the element with this key, or `undefined` if the list has no such element. */
-  placeOf(node: Node | undefined, key: Key, state: State): string | undefined {
+  placeOf(node: Node | undefined, key: Key, state: State): Position | undefined {
     const element = node?.children.get(key) as Node | undefined;
     if (!this.element.isPresent(element, state)) return undefined;
     const leaf = element!.children.get(MOVED) as Leaf | undefined;
-    return lastOf<string>(leaf, state)?.value ?? (key as string);
+    return (lastOf(leaf, state) as Positioned | undefined)?.place ?? element!.position;
   }
 
   /** Returns the elements in order. The result is cached, and only the elements that have changed are placed again. */
   order(node: Node, state: State): Order {
     let order = node.derived as Order | undefined;
-    const placeOf = (key: Key): string | undefined => this.placeOf(node, key, state);
+    const placeOf = (key: Key): Position | undefined => this.placeOf(node, key, state);
     if (order === undefined || order.outdated) {
       order = { outdated: false, elements: new Sequence(), changed: new Set() };
       order.elements.update(node.children.keys(), placeOf);

@@ -17,7 +17,7 @@ import { boolean, json, type Json, number, type Scalar, string } from "../values
 import { frozen, Handle, leafType, type Type } from "./type.ts";
 
 /** A value and the time of its write. */
-export interface Dated<T> extends Written {
+interface Dated<T> extends Written {
   readonly value: T;
 }
 
@@ -25,7 +25,7 @@ export interface Dated<T> extends Written {
  * Encodes an item with a timestamp, but leaves out the timestamp's milliseconds. `codec.ts` writes those itself,
  * relative to the latest write time, and restores them after decoding.
  */
-export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
+function datedCodec<T>(value: Codec<T>): Codec<unknown> {
   const codec: Codec<Dated<T>> = {
     write(writer, item) {
       uint.write(writer, item.count);
@@ -37,10 +37,10 @@ export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
 }
 
 /** Returns the latest write in a leaf whose items have timestamps. */
-export function lastOf<T>(leaf: Leaf | undefined, state: State): Dated<T> | undefined {
+export function lastOf(leaf: Leaf | undefined, state: State): Written | undefined {
   if (leaf === undefined || leaf.dots.length === 0) return undefined;
   const { dots } = leaf;
-  const items = leaf.items as readonly Dated<T>[];
+  const items = leaf.items as readonly Written[];
   let last = 0;
   for (let at = 1; at < dots.length; at++) {
     if (compareWritten(state, items[at]!, dots[at]!, items[last]!, dots[last]!) > 0) last = at;
@@ -87,7 +87,11 @@ function register<T, Value>(
 }
 
 function lastWriter<T>(scalar: Scalar<T>): LastWriterType<T> {
-  return register("lww", scalar, (store, state) => lastOf<T>(store as Leaf | undefined, state)?.value);
+  return register(
+    "lww",
+    scalar,
+    (store, state) => (lastOf(store as Leaf | undefined, state) as Dated<T> | undefined)?.value,
+  );
 }
 
 function multiValue<T>(scalar: Scalar<T>): MultiValueType<T> {

@@ -1,10 +1,11 @@
 /** The elements of a list, sorted by position. It finds an element's index without visiting the other elements. */
 
 import { type Key } from "../causal/stores.ts";
+import { comparePositions, type Position } from "../position.ts";
 
 export interface Placed {
   readonly key: string;
-  readonly place: string;
+  readonly place: Position;
 }
 
 /**
@@ -37,7 +38,7 @@ export class Sequence {
    * Brings the elements with these keys up to date. An element that has moved is removed and inserted again.
    * @param placeOf - Returns an element's current position, or `undefined` if it no longer exists.
    */
-  update(keys: Iterable<Key>, placeOf: (key: Key) => string | undefined, steps?: Steps): void {
+  update(keys: Iterable<Key>, placeOf: (key: Key) => Position | undefined, steps?: Steps): void {
     const arrivals: Placed[] = [];
     for (const key of keys) {
       const [before, place] = [this.byKey.get(key), placeOf(key)];
@@ -73,7 +74,7 @@ export class Sequence {
 }
 
 function compare(a: Placed, b: Placed): number {
-  return compareText(a.place, b.place) || compareText(a.key, b.key);
+  return comparePositions(a.place, b.place) || compareText(a.key, b.key);
 }
 
 function compareText(a: string, b: string): number {

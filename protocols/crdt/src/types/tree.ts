@@ -16,9 +16,8 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
 import { compareWritten, type State, type Written } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between } from "../position.ts";
+import { between, comparePositions, type Positioned } from "../position.ts";
 import { checkIndex } from "../values.ts";
-import { placeCodec } from "./list.ts";
 import {
   type AnyType,
   frozen,
@@ -48,9 +47,8 @@ export interface TreeNode<Value> {
   readonly children: readonly TreeNode<Value>[];
 }
 
-interface Move extends Written {
+interface Move extends Written, Positioned {
   readonly parent: NodeName;
-  readonly place: string;
 }
 
 /** A move with the node that it moves and its dot, which breaks ties in the total order. */
@@ -60,21 +58,20 @@ interface Played {
   readonly move: Move;
 }
 
-/** Like every dated item, a move is encoded without its milliseconds (see `datedCodec`). */
-const moveCodec: Codec<Move> = {
+/** Encodes a move without its milliseconds and its position, which `codec.ts` writes itself. */
+const moveCodec: Codec<Omit<Move, "place">> = {
   write(writer, move) {
     uint.write(writer, move.count);
     text.write(writer, move.parent);
-    placeCodec.write(writer, move.place);
   },
-  read: (reader) => ({ ms: 0, count: uint.read(reader), parent: text.read(reader), place: placeCodec.read(reader) }),
+  read: (reader) => ({ ms: 0, count: uint.read(reader), parent: text.read(reader), place: undefined }),
 };
 
 /** The keys under which a tree node stores its parts: its moves and its value. */
 export const MOVES = 0;
 export const VALUE = 1;
 
-const moves = leafType({ name: "moves", dated: true, item: moveCodec, read: hidden, open: hidden });
+const moves = leafType({ name: "moves", dated: true, positioned: true, item: moveCodec, read: hidden, open: hidden });
 
 class TreeNodeType extends Type<undefined, undefined> {
   readonly leaf = false;
@@ -182,12 +179,12 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     const siblings = (outline.children.get(parent) ?? []).filter((one) => one !== node);
     const at = index ?? siblings.length;
     checkIndex(at, siblings.length);
-    const place = between(
+    const step = between(
       outline.at.get(siblings[at - 1] ?? ROOT)?.place,
       outline.at.get(siblings[at] ?? ROOT)?.place,
       state.nextDot,
     );
-    const move: Move = { ...state.causalTime(), parent, place };
+    const move: Move = { ...state.causalTime(), parent, place: state.positions.intern(step) };
     this.cursor.child(node).child(MOVES).add(move);
     // The new move is later than all others, so it can be applied to the cached tree without a replay.
     this.cursor.peekNode()!.derived = outline;
@@ -322,7 +319,7 @@ function play(outline: Outline, node: NodeName, move: Move): void {
   }
   const siblings = outline.children.get(move.parent) ?? [];
   outline.children.set(move.parent, siblings);
-  const at = siblings.findIndex((other) => outline.at.get(other)!.place > move.place);
+  const at = siblings.findIndex((other) => comparePositions(outline.at.get(other)!.place, move.place) > 0);
   siblings.splice(at < 0 ? siblings.length : at, 0, node);
 }
 
@@ -334,7 +331,7 @@ function arrange(outline: Outline): void {
   }
   const order = (a: NodeName, b: NodeName): number => {
     const [x, y] = [outline.at.get(a)!.place, outline.at.get(b)!.place];
-    return x < y ? -1 : x > y ? 1 : a < b ? -1 : 1;
+    return comparePositions(x, y) || (a < b ? -1 : 1);
   };
   for (const siblings of outline.children.values()) siblings.sort(order);
 }

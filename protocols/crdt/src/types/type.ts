@@ -41,6 +41,11 @@ export abstract class Type<Value, Handle> implements Shape {
   abstract isKey(key: Key): boolean;
   /** Whether this leaf's items carry the timestamp of their write. */
   readonly dated: boolean = false;
+  /**
+   * Whether this leaf's items have a `place`, or this node's children a `position`. `codec.ts` writes those itself,
+   * because all positions in a message share their steps.
+   */
+  readonly positioned: boolean = false;
   /** How items of this leaf are encoded; `undefined` for dots without items. */
   readonly item: Codec<unknown> | undefined = undefined;
 
@@ -94,7 +99,10 @@ export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> 
  * their defaults.
  */
 export interface LeafParts<Value, Handle> extends Partial<
-  Pick<AnyType, "item" | "dated" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle">
+  Pick<
+    AnyType,
+    "item" | "dated" | "positioned" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle"
+  >
 > {
   readonly name: string;
   readonly read: (store: Store | undefined, state: State) => Value;
