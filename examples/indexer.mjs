@@ -3,11 +3,8 @@
 //     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
 //     node indexer.mjs
 
-import { setTimeout as sleep } from "node:timers/promises";
-
 import { Cluster } from "quorate/testing";
-import { createWalletClient, http, publicActions } from "viem";
-import { mnemonicToAccount } from "viem/accounts";
+import { createWalletClient, http, publicActions, testActions } from "viem";
 import { hardhat } from "viem/chains";
 
 /** Reads each block number once. It misses that a block was replaced. */
@@ -34,28 +31,26 @@ async function correctIndexer(client) {
   };
 }
 
-const flags = { chain: "proof-of-work" };
-const cluster = await Cluster.start({ nodes: 2, services: ["ethereum"], flags });
-const account = mnemonicToAccount("test test test test test test test test test test test junk");
-const [near, far] = cluster.nodes.map((node) => {
-  const transport = http(`http://${cluster.address(node, "ethereum")}`);
-  const options = { account, chain: hardhat, transport, pollingInterval: 100, cacheTime: 0 };
-  return createWalletClient(options).extend(publicActions);
-});
-const [naive, correct] = [naiveIndexer(near), await correctIndexer(near)];
+// A single node runs a development chain, whose blocks a test can replace at will.
+const cluster = await Cluster.start({ nodes: 1, services: ["ethereum"] });
+const transport = http(`http://${cluster.address("n1", "ethereum")}`);
+const client = createWalletClient({ chain: hardhat, transport, cacheTime: 0 })
+  .extend(publicActions)
+  .extend(testActions({ mode: "hardhat" }));
+const [account] = await client.getAddresses();
+const [naive, correct] = [naiveIndexer(client), await correctIndexer(client)];
 const report = async (when) => console.log(`${when}: naive ${await naive()}, correct ${await correct()}`);
-
-await cluster.cut("n1"); // Each node now mines a chain of its own.
 // In place of a shop's contract, this code logs the value that it receives.
-const hash = await near.sendTransaction({ data: "0x345f5260205fa0", value: 100n });
-const { blockHash } = await near.waitForTransactionReceipt({ hash });
+const payment = { account, nonce: 0, data: "0x345f5260205fa0", value: 100n };
+
+const beforePayment = await client.snapshot();
+await client.sendTransaction(payment);
 await report("paid");
 
-const height = await near.getBlockNumber();
-await cluster.pause("n1"); // So the other chain becomes the longer one.
-while ((await far.getBlockNumber()) <= height + 6n) await sleep(100);
-await cluster.heal(); // n1 changes to that chain, and the payment returns to the pool.
-while ([blockHash, null].includes((await near.getTransaction({ hash })).blockHash)) await sleep(100);
+// A longer branch replaces the payment's block, as it can under proof of work, and has the payment in a later block.
+await client.revert({ id: beforePayment });
+await client.mine({ blocks: 2 });
+await client.sendTransaction(payment);
 await report("after the fork");
 await cluster.close();
 

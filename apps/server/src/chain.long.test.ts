@@ -28,6 +28,17 @@ test("a node that cannot know yet whether its chain has run before is not health
   const health = await fetch(`http://${http}/health`);
   assert.equal(health.status, 503);
   assert.match(await health.text(), /has no state of the Ethereum chain yet/);
+  assert.match(await (await fetch(`http://${http}/status`)).text(), /"healthy":false,"reason":"this node has no state/);
+});
+
+test("a consortium's validator refuses to serve the public, and a follower's key must have a use", async (t) => {
+  const key = `0x${"1".repeat(40)}`;
+  const consortium = { chain: "bft", validators: key, peers: `${key}@127.0.0.1:1` };
+  const validator = { ...consortium, validatorKeyFile: "n1.key" };
+  await assert.rejects(start(t, { ...validator, acceptFollowers: "true" }), /move --accept-followers to a follower/);
+  for (const flags of [validator, { ...consortium, peers: "127.0.0.1:1" }]) {
+    await assert.rejects(start(t, { ...flags, followerKeyFile: "f1.key" }), /--follower-key-file is for a node/);
+  }
 });
 
 test("a node fails its health check after a minute without a block", async (t) => {

@@ -1,7 +1,8 @@
 /**
  * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers pending.
- * For each attack we measure the rate of final transfers and the peak memory of the largest honest node. Both are also
- * given as ratios to a run in which the fourth validator is merely stopped. The targets are at least 0.8 and at most 1.5.
+ * For each attack we measure the rate of final transfers and the peak memory of the largest honest validator. Both are also
+ * given as ratios to a run in which the fourth validator is merely stopped.
+ * The first validator has a follower, which is the only node that lets the attacker's strangers in.
  *
  *     npm run bench -w bench -- ethereum-attack [--quick] [--blocks N] [--only ATTACK,…]
  *
@@ -9,21 +10,17 @@
  * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
  */
 
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 import { MemoryPeak } from "@quorate/testkit/anonymous-memory";
-import { argumentsOf, Program } from "@quorate/testkit/programs";
-import { until } from "@quorate/testkit/wait";
-import { Wallet } from "ethers";
+import { Program } from "@quorate/testkit/programs";
 
-import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
+import { cpuSeconds } from "../clusters.ts";
 import { reporter } from "../report.ts";
-import { EthereumNode } from "./ethereum-nodes.ts";
+import { Consortium } from "./ethereum-consortium.ts";
+import type { EthereumNode } from "./ethereum-nodes.ts";
 import { signTransfers } from "./ethereum-transactions.ts";
 
 const { values } = parseArgs({
@@ -31,7 +28,6 @@ const { values } = parseArgs({
   strict: false,
 });
 const ROOT = new URL("../../../", import.meta.url);
-const QUORATE = fileURLToPath(new URL("apps/cli/bin/quorate.mjs", ROOT));
 const FIXTURES = new URL("services/ethereum/dist/peers/", ROOT);
 const ATTACKER = fileURLToPath(new URL("hostile-validator.fixture.js", FIXTURES));
 // The cast is safe because that module exports the attacks by their names.
@@ -45,30 +41,6 @@ const LIMIT_MS = 15_000 + BLOCKS * 1750;
 const WARM_BLOCKS = 2;
 const PENDING = 500;
 const POLL_MS = 50;
-const NAMES = ["n1", "n2", "n3", "n4"] as const;
-
-/** Starts three honest validators, and the attacker unless it is `stopped`. Returns the honest ones first. */
-async function launch(directory: string, attack: string, portBase: number): Promise<readonly Program[]> {
-  const members = NAMES.map((name, i) => {
-    const wallet = new Wallet(`0x${String(i + 1).repeat(64)}`);
-    const [dataDir, validatorKeyFile] = [path.join(directory, name), path.join(directory, `${name}.key`)];
-    fs.writeFileSync(validatorKeyFile, wallet.privateKey.slice(2), { mode: 0o600 });
-    return { name, address: wallet.address.toLowerCase(), base: portBase + 20 * i, dataDir, validatorKeyFile };
-  });
-  const validators = members.map(({ address }) => address).join();
-  const peers = members.map(({ address, base }) => `${address}@${HOST}:${base + 4}`).join();
-  const honest = members.slice(0, -1).map(async ({ name, base, dataDir, validatorKeyFile }) => {
-    const { status, stderr } = await new Program(process.execPath, [QUORATE, "init", "--data-dir", dataDir]).complete();
-    if (status !== 0) throw new Error(stderr);
-    const own = { name, "data-dir": dataDir, "port-base": String(base), "validator-key-file": validatorKeyFile };
-    const all = Object.entries({ ...own, host: HOST, services: "ethereum", chain: "bft", validators, peers });
-    const flags = argumentsOf(Object.fromEntries(all.map(([flag, value]) => [`--${flag}`, value])));
-    return new Program(process.execPath, [QUORATE, "serve", "--accept-followers", ...flags]);
-  });
-  const hostility = JSON.stringify({ ...members.at(-1)!, attack, validators, peers });
-  const attackers = attack === "stopped" ? [] : [new Program(process.execPath, [ATTACKER, hostility])];
-  return [...(await Promise.all(honest)), ...attackers];
-}
 
 /** Keeps transfers pending at one node until the chain has made the blocks, or the time is up. */
 async function load(node: EthereumNode, pids: readonly number[]) {
@@ -96,23 +68,24 @@ async function load(node: EthereumNode, pids: readonly number[]) {
 }
 
 async function measure(attack: string) {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-attack-"));
-  const portBase = nextPortBase();
-  const programs = await launch(directory, attack, portBase);
+  const chain = new Consortium();
+  const { programs, validators, peers, follower } = chain;
   try {
-    const [first, , , attacker] = programs;
+    await chain.start(3, true);
     const pids = programs.slice(0, 3).map(({ pid }) => pid);
-    const node = new EthereumNode("n1", `http://${HOST}:${portBase + 7}`, first!.pid, () => Promise.resolve());
-    await attacker?.prints(/attacking/, 60_000);
-    await until("the chain runs", async () => Number(await node.call("eth_blockNumber")) > 0, 60_000);
+    if (attack !== "stopped") {
+      const { dataDir, keyFile: validatorKeyFile } = chain.members[3]!;
+      const hostility = { attack, dataDir, validatorKeyFile, validators, peers, follower: follower.peer };
+      programs.push(new Program(process.execPath, [ATTACKER, JSON.stringify(hostility)]));
+      await programs.at(-1)!.prints(/attacking/, 60_000);
+    }
     const [beganMs, before] = [performance.now(), cpuSeconds(pids)];
-    const measured = await load(node, pids);
+    const measured = await load(chain.node(0), pids);
     const ended = programs.find(({ isEnded }) => isEnded);
     if (ended !== undefined) throw new Error(`a process has ended under ${attack}: ${ended.stderr}`);
     return { ...measured, cores: (1000 * (cpuSeconds(pids) - before)) / (performance.now() - beganMs) };
   } finally {
-    await Promise.all(programs.map((program) => program.killed()));
-    fs.rmSync(directory, { recursive: true });
+    await chain.stop();
   }
 }
 

@@ -5,7 +5,8 @@ export class ForeignChain extends Error {
   constructor() {
     super(
       "the data directory has a chain that was created with other settings: " +
-        "use the consensus protocol, chain id, first validators and first accounts of that chain, or an empty directory",
+        "use the consensus protocol, chain id, gas limits, periods, timeout, validators and accounts with which that chain began, or an empty directory. " +
+        "A running chain changes its block gas limit, periods or timeout through a transition",
     );
   }
 }

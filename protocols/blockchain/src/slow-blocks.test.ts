@@ -10,6 +10,7 @@ import type { Engine, EngineRequest, EngineVocabulary } from "./engine.ts";
 import { fakeCrypto as crypto, fakeSigner } from "./fake-crypto.ts";
 import { stakeGenesis } from "./stake/genesis.ts";
 import { ProofOfStake } from "./stake/proof-of-stake.ts";
+import type { Transition } from "./stake/transitions.ts";
 
 const NODES = ["a", "b", "c", "d"];
 const FIRST = { timestamp: 0, payload: new Uint8Array() };
@@ -24,10 +25,12 @@ function signer(self: string): Engine {
   return new ProofOfAuthority({ ...configOf(self), genesis });
 }
 
-function validator(self: string): Engine {
+function validatorWith(transitions: readonly Transition[], self: string): Engine {
   const powers = NODES.map((address) => ({ address, power: 1 }));
-  return new ProofOfStake({ ...configOf(self), genesis: stakeGenesis(crypto, powers, FIRST) });
+  return new ProofOfStake({ ...configOf(self), transitions, genesis: stakeGenesis(crypto, powers, FIRST) });
 }
+
+const validator = (self: string): Engine => validatorWith([], self);
 
 /**
  * Runs a chain whose first block is slow to execute. Returns the nodes that proposed a first block, and the lowest head
@@ -85,6 +88,14 @@ test("the next validator proposes a slow block if the first is down", () => {
   const { proposers, height } = run(validator, () => SLOW_MS, "a");
   assert.deepEqual(proposers, ["b"]);
   assert.ok(height > 1);
+});
+
+test("a transition changes how long validators wait for a proposer", () => {
+  const patientFrom = (height: number) => (self: string) => validatorWith([{ height, proposeMs: 5 * SLOW_MS }], self);
+  assert.deepEqual(
+    [1, 2].map((height) => run(patientFrom(height), () => 0, "a").proposers),
+    [[], ["b"]],
+  );
 });
 
 test("no block competes with a slow one of the signer in turn, although the others are faster", () => {

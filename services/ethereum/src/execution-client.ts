@@ -123,6 +123,8 @@ export class ExecutionClient {
     let poolRules = this.rules;
     chain.onHead((change) => {
       if (poolRules !== this.rules) this.pool.onHardfork((poolRules = this.rules));
+      const { header } = chain.head.block;
+      if (rules.gasLimitAfter(header) < header.gasLimit) this.pool.onGasLimit(this.gasLimit);
       this.headAccounts.clear();
       this.predecessors = undefined;
       return this.pool.onHead(change);
@@ -186,7 +188,7 @@ export class ExecutionClient {
 
   /** The most gas that the next block can use. */
   get gasLimit(): bigint {
-    const limit = this.proposal().gasLimit ?? this.chain.head.block.header.gasLimit;
+    const limit = this.proposal().gasLimit ?? this.rules.gasLimitAfter(this.chain.head.block.header);
     return bigIntMin(limit, this.rules.usableGas);
   }
 

@@ -49,7 +49,7 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
 }
 
 function peeringFault(
-  { peers, acceptFollowers, validatorKeyFile }: EthereumSettings,
+  { peers, acceptFollowers, validatorKeyFile, followerKeyFile }: EthereumSettings,
   plan: ChainPlan,
 ): string | undefined {
   if (peers.length > 0 && plan.validators.length === 0) {
@@ -61,6 +61,12 @@ function peeringFault(
   }
   if (peers.length > 0 && !namesKeys && isConsortium(plan) && validatorKeyFile !== "") {
     return "a validator must know the other validators' keys: list them in --peers as 0xVALIDATOR@HOST:PORT";
+  }
+  if (acceptFollowers && isConsortium(plan) && validatorKeyFile !== "") {
+    return "a consortium's validator accepts only validators and its --peers: move --accept-followers to a follower that has a --follower-key-file, and list that follower in --peers as 0xFOLLOWER@HOST:PORT";
+  }
+  if (followerKeyFile !== "" && (validatorKeyFile !== "" || !namesKeys)) {
+    return "--follower-key-file is for a node without --validator-key-file that lists its validator in --peers as 0xVALIDATOR@HOST:PORT";
   }
   if (plan.kind !== "dev" || (peers.length === 0 && !acceptFollowers)) return undefined;
   return "a development chain cannot have followers: choose another --chain";
@@ -129,7 +135,9 @@ async function prepareNetwork(
     trusted: trustedOf(settings),
     senders: sendersOf(settings),
     validators: isDerived ? founders.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
-    key: isDerived && founders.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
+    key:
+      isDerived && founders.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings, "validator"),
+    followerKey: await keyOf(settings, "follower"),
     peering: isIndependent || acceptsFollowers ? peering : undefined,
     isNewcomer: () => {
       if (isIndependent || !founders.includes(node.name)) return true;
@@ -231,17 +239,17 @@ function sendersOf({ permissionsAccountsConfigFile: file }: EthereumSettings): R
 }
 
 /**
- * Reads the validator's private key from its file, if there is one.
+ * Reads the node's private key from its file, if there is one.
  * @throws ServerError if the file or the password is wrong.
  */
-async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined> {
-  const { validatorKeyFile: file, validatorPasswordFile } = settings;
+async function keyOf(settings: EthereumSettings, role: "validator" | "follower"): Promise<Uint8Array | undefined> {
+  const [file, passwordFile] = [settings[`${role}KeyFile`], settings[`${role}PasswordFile`]];
   if (file === "") return undefined;
   try {
-    const password = validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
+    const password = passwordFile === "" ? "" : readFileSync(passwordFile, "utf8").trimEnd();
     return await readKeyFile(readFileSync(file, "utf8"), password);
   } catch (error) {
-    const reason = `--validator-key-file: ${file} cannot be read: ${reasonOf(error)}`;
+    const reason = `--${role}-key-file: ${file} cannot be read: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);
   }
 }

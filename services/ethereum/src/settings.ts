@@ -43,6 +43,8 @@ export interface EthereumSettings {
   readonly permissionsAccountsConfigFile: string;
   readonly validatorKeyFile: string;
   readonly validatorPasswordFile: string;
+  readonly followerKeyFile: string;
+  readonly followerPasswordFile: string;
 }
 
 export const settings: SettingTable<EthereumSettings> = {
@@ -115,8 +117,8 @@ export const settings: SettingTable<EthereumSettings> = {
   peers: {
     argument: "<nodes>",
     description:
-      "nodes of the Ethereum chain that a consortium's validator or a follower connects to: [0xVALIDATOR@]HOST:PORT,… with their ethereum-peer ports",
-    ...parsedText("a comma-separated list of different HOST:PORT or 0xVALIDATOR@HOST:PORT", parsePeers),
+      "nodes of the Ethereum chain that a consortium's validator or a follower connects to: [0xADDRESS@]HOST:PORT,… with their ethereum-peer ports",
+    ...parsedText("a comma-separated list of different HOST:PORT or 0xADDRESS@HOST:PORT", parsePeers),
     fallback: [],
     isPerNode: true,
   },
@@ -147,6 +149,8 @@ export const settings: SettingTable<EthereumSettings> = {
     isPerNode: true,
   },
   validatorPasswordFile: { ...file("file with the password of --validator-key-file"), isPerNode: true },
+  followerKeyFile: { ...file("the key by which a consortium's validator lists this follower"), isPerNode: true },
+  followerPasswordFile: { ...file("file with the password of --follower-key-file"), isPerNode: true },
 };
 
 /**

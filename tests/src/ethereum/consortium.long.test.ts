@@ -19,7 +19,9 @@ import { keyOf } from "./client-sessions.ts";
 
 const GUIDE = fs.readFileSync(path.join(ROOT, "docs/guides/ethereum-consortium.md"), "utf8");
 const HOST = ownAddress();
-const PORT_BASES = { n1: 7500, n2: 7520, n3: 7540, n4: 7560, n5: 7580, f1: 7600, x1: 7620, x2: 7640, x3: 7660 };
+const VALIDATORS = { n1: 7500, n2: 7520, n3: 7540, n4: 7560, n5: 7580 };
+const FOLLOWERS = { f1: 7600, f2: 7620, f3: 7640, f4: 7660, f5: 7680, reader: 7700 };
+const PORT_BASES = { ...VALIDATORS, ...FOLLOWERS, x1: 7720, x2: 7740, x3: 7760 };
 type Name = keyof typeof PORT_BASES;
 /** The timeout for anything that takes several blocks. */
 const CHAIN_MS = 180_000;
@@ -35,9 +37,10 @@ function commands(heading: string, index: number = 0): string {
   return block.replaceAll("127.0.0.1", HOST);
 }
 
-/** Turns a command for n1 into that of another organisation, as the guide tells its readers to. */
+/** Turns a command for n1 or f1 into that of the organisation whose validator is `name`, as the guide tells its readers to. */
 function asOther(command: string, name: Name): string {
-  return command.replaceAll(/\bn1\b/g, name).replace(/\b7500\b/, String(PORT_BASES[name]));
+  const renamed = command.replaceAll(/\bn1\b/g, name).replaceAll(/\bf1\b/g, `f${name.slice(1)}`);
+  return renamed.replaceAll(/\b7[56]0[04]\b/g, (port) => String(Number(port) + PORT_BASES[name] - PORT_BASES.n1));
 }
 
 function transportOf(name: Name) {
@@ -54,7 +57,7 @@ async function statsOf(name: Name): Promise<Readonly<Record<string, number>>> {
   return ((await response.json()) as { stats: { ethereum: Record<string, number> } }).stats.ethereum;
 }
 
-/** Sends one transfer after another through n1, each after the last one has its receipt. */
+/** Sends one transfer after another through f1, each after the last one has its receipt. */
 class Transfers {
   readonly confirmed: Hash[] = [];
   private isStopped = false;
@@ -81,11 +84,11 @@ class Transfers {
 
   private async run(): Promise<void> {
     const account = privateKeyToAccount(keyOf(0));
-    const wallet = createWalletClient({ account, transport: transportOf("n1") });
+    const wallet = createWalletClient({ account, transport: transportOf("f1") });
     while (!this.isStopped) {
       const hash = await wallet.sendTransaction({ to: PAYEE, value: 1n, gas: 21_000n, chain: null });
       const waiting = { hash, pollingInterval: 200, timeout: CHAIN_MS, checkReplacement: false };
-      assert.equal((await clientOf("n1").waitForTransactionReceipt(waiting)).status, "success");
+      assert.equal((await clientOf("f1").waitForTransactionReceipt(waiting)).status, "success");
       this.confirmed.push(hash);
     }
   }
@@ -229,14 +232,16 @@ async function loseKeys(network: Consortium, restart: string): Promise<void> {
   await until("the chain has stopped", isStopped, CHAIN_MS);
   await network.run(commands(heading));
   const block = 1 + Math.max(await height("n1"), await height("n3"));
-  await network.kill("n1", "n3");
+  await network.kill("n1", "n3", "f1");
   const validators = (await network.run("cat n1.address n3.address")).trim().split("\n");
   await addTransition(network, { block, validators });
+  network.launch("f1", commands("Start the followers"));
   await network.run(commands("Permit only known senders"));
   const flag = "--permissions-accounts-config-file permissions.toml";
   await Promise.all(
     (["n1", "n3"] as const).map((name) => network.start(name, `${asOther(restart, name).trimEnd()} ${flag}`)),
   );
+  await network.serves("f1");
   const transfers = new Transfers();
   await transfers.goOn();
   await transfers.stop();
@@ -256,9 +261,10 @@ const ATTACKER = path.join(ROOT, "services/ethereum/dist/peers/hostile-validator
 async function turnHostile(network: Consortium, kind: Hostility["attack"]): Promise<Program> {
   const { directory: cwd } = network.installed;
   // The cast is safe because the guide's configuration file has these settings.
-  const shared = JSON.parse(await network.run("cat consortium.json")) as Pick<Hostility, "validators" | "peers">;
+  const shared = JSON.parse(await network.run("cat consortium.json")) as Pick<Hostility, "validators">;
+  const peers = (await network.run("cat validators.peers")).trim();
   const own = { validatorKeyFile: "n4.key", validatorPasswordFile: "n4.password", dataDir: `n4-${kind}` };
-  const hostility: Hostility = { ...shared, ...own, attack: kind };
+  const hostility: Hostility = { ...shared, ...own, peers, follower: peerAddressOf("f2"), attack: kind };
   await network.kill("n4");
   const attacker = new Program(process.execPath, [ATTACKER, JSON.stringify(hostility)], {}, { cwd });
   network.nodes.set("n4", attacker);
@@ -321,17 +327,20 @@ async function forgeHistory(network: Consortium): Promise<void> {
   ] as const;
   const peers: string[] = [];
   for (const [name, founder] of forgers) peers.push(`${await addressOf(network, founder)}@${peerAddressOf(name)}`);
+  const startOf = (name: Name) =>
+    asOther(commands("Start the validators"), name).replace(/--peers .*/, `--peers ${peers.join()}`);
   const starting = forgers.map(async ([name, founder]) => {
     await network.run(`cp ${founder}.key ${name}.key\ncp ${founder}.password ${name}.password`);
     await network.run(asOther(commands("Start the validators", 1), name));
-    await network.start(name, `${asOther(commands("Start the validators"), name).trimEnd()} --peers ${peers.join()}`);
+    await network.start(name, startOf(name));
   });
   await Promise.all(starting);
   const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("x1") });
   await wallet.sendTransaction({ to: PAYEE, value: 777n, gas: 21_000n, chain: null });
   const isForged = async () => (await clientOf("x1").getBalance({ address: PAYEE, blockTag: "finalized" })) === 777n;
   await until("the second history is final", isForged, CHAIN_MS);
-  await network.kill("x2", "x3");
+  await network.kill("x1", "x2", "x3");
+  await network.start("x1", startOf("x1").replace(/--validator-key-file.*\.password/, "--accept-followers"));
 }
 
 function peerAddressOf(name: Name): string {
@@ -347,29 +356,38 @@ async function followerRefuses(reason: RegExp): Promise<void> {
     return reason.test(text);
   };
   const call = { method: "POST", body: '{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}' };
-  await until(`f1 refuses clients with ${reason}`, () => says(`http://${HOST}:${PORT_BASES.f1 + 7}`, call), CHAIN_MS);
-  await until(`f1 is unhealthy with ${reason}`, () => says(`http://${HOST}:${PORT_BASES.f1}/health`), CHAIN_MS);
+  await until(
+    `reader refuses clients with ${reason}`,
+    () => says(`http://${HOST}:${PORT_BASES.reader + 7}`, call),
+    CHAIN_MS,
+  );
+  await until(`reader is unhealthy with ${reason}`, () => says(`http://${HOST}:${PORT_BASES.reader}/health`), CHAIN_MS);
 }
 
 /** A new follower hears only the forger at first. It serves neither history until it has a trusted block. */
 async function misleadFollower(network: Consortium): Promise<void> {
   await forgeHistory(network);
-  const honest = ["n1", "n2", "n3"] as const;
+  const honest = ["f1", "f2", "f3"] as const;
   const peers = (["x1", ...honest] as const).map(peerAddressOf).join();
   const start = commands("Add a follower").replace(/--peers \S+/, `--peers ${peers}`);
   for (const name of honest) network.nodes.get(name)!.pause();
-  network.launch("f1", start);
-  await until("f1 has the forged blocks", async () => (await statsOf("f1"))["blocksDownloaded"]! > 0, CHAIN_MS);
+  network.launch("reader", start);
+  await until("reader has the forged blocks", async () => (await statsOf("reader"))["blocksDownloaded"]! > 0, CHAIN_MS);
   await followerRefuses(/has no state of the Ethereum chain yet/);
+  const status = await network.installed.shell(
+    `node_modules/.bin/quorate status --endpoints ${HOST}:${PORT_BASES.reader}`,
+  );
+  assert.notEqual(status.status, 0);
+  assert.match(status.stdout, /has no state of the Ethereum chain yet(.*\n)*ethereum is not served/);
   for (const name of honest) network.nodes.get(name)!.resume();
   await followerRefuses(/has proven another Ethereum block \d+ .*--trusted-block/);
 
-  await network.kill("f1");
+  await network.kill("reader");
   const { number, hash } = await clientOf("n1").getBlock();
-  await network.start("f1", `${start.trimEnd()} --trusted-block ${number}:${hash}`);
-  assert.equal((await clientOf("f1").getBlock({ blockNumber: number })).hash, hash);
-  await network.kill("f1", "x1");
-  await network.run("rm -r f1");
+  await network.start("reader", `${start.trimEnd()} --trusted-block ${number}:${hash}`);
+  assert.equal((await clientOf("reader").getBlock({ blockNumber: number })).hash, hash);
+  await network.kill("reader", "x1");
+  await network.run("rm -r reader");
 }
 
 async function changeValidators(network: Consortium, transfers: Transfers): Promise<void> {
@@ -379,12 +397,14 @@ async function changeValidators(network: Consortium, transfers: Transfers): Prom
   await network.kill("n4");
 
   await network.run(commands("Admit a validator"));
-  await network.start("n5", commands("Admit a validator", 1));
+  const { number, hash } = await clientOf("f1").getBlock();
+  network.launch("f5", commands("Admit a validator", 1));
+  await network.start("n5", commands("Admit a validator", 2).replace("HEIGHT:HASH", `${number}:${hash}`));
   await hasHistory("n5", transfers.confirmed);
-  await network.run(commands("Admit a validator", 2));
+  await network.run(commands("Admit a validator", 3));
   await network.hasValidators("n1", "n2", "n3", "n5");
   await network.allSign("n1", "n2", "n3", "n5");
-  await network.run(commands("Admit a validator", 3));
+  await network.kill("f5");
   await transfers.goOn();
 }
 
@@ -410,12 +430,46 @@ async function replaceDisk(network: Consortium, transfers: Transfers): Promise<v
 }
 
 async function addFollower(network: Consortium, transfers: Transfers): Promise<void> {
-  await network.start("f1", commands("Add a follower"));
-  const follower = clientOf("f1");
+  await network.start("reader", commands("Add a follower"));
+  const follower = clientOf("reader");
   const hash = transfers.confirmed.at(-1)!;
   await until("it has the latest transfer", () => follower.getTransactionReceipt({ hash }), CHAIN_MS);
   await assert.rejects(follower.getLogs({ fromBlock: 0n }), /has not executed blocks 1 to/);
-  await network.kill("f1");
+  await network.kill("reader");
+}
+
+async function found(network: Consortium): Promise<void> {
+  await network.run(commands("Create the keys") + commands("Agree on the settings"));
+  const founders = ["n1", "n2", "n3", "n4"] as const;
+  const start = commands("Start the validators");
+  const init = (name: Name) => network.run(asOther(commands("Start the validators", 1), name));
+  await Promise.all([init("n1"), init("n4")]);
+  for (const name of founders)
+    network.launch(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`);
+  const followers = ["f1", "f2", "f3", "f4"] as const;
+  for (const [i, name] of followers.entries())
+    network.launch(name, asOther(commands("Start the followers"), founders[i]!));
+  const isUnfounded = async () => {
+    const { stdout } = await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`);
+    return stdout.includes("must run quorate init") && stdout;
+  };
+  assert.doesNotMatch(await until("status asks for init", isUnfounded, CHAIN_MS), /ethereum works/);
+  await Promise.all([init("n2"), init("n3")]);
+  await network.allSign(...founders);
+  for (const name of [...founders, ...followers]) await network.serves(name);
+  await network.kill("f4");
+}
+
+/** A client of a follower sends a transaction that would take each validator many seconds. */
+async function sendSlow(): Promise<void> {
+  const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("f1") });
+  // This code calls the precompiled contract for SHA-256 until its gas is used up.
+  const hash = await wallet.sendTransaction({ data: "0x5b5f5f5f5f60025afa505f56", gas: 16_000_000n, chain: null });
+  type Asked = { Parameters: [Hash]; ReturnType: { reason: string } | null };
+  const dropAt = (name: Name) => clientOf(name).request<Asked>({ method: "txpool_dropReason", params: [hash] });
+  for (const name of ["f1", "n1"] as const) {
+    assert.equal(await until(`${name} drops it`, async () => (await dropAt(name))?.reason, CHAIN_MS), "slow");
+  }
 }
 
 test("four organisations found a network, withstand and expel a hostile validator, admit another, replace a disk and restore a backup", async (t) => {
@@ -425,21 +479,7 @@ test("four organisations found a network, withstand and expel a hostile validato
     network.installed.remove();
   });
   await network.install();
-  await network.run(commands("Create the keys") + commands("Agree on the settings"));
-  const founders = ["n1", "n2", "n3", "n4"] as const;
-  const start = commands("Start the validators");
-  const init = (name: Name) => network.run(asOther(commands("Start the validators", 1), name));
-  await Promise.all([init("n1"), init("n4")]);
-  for (const name of founders)
-    network.launch(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`);
-  const isUnfounded = async () => {
-    const { stdout } = await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`);
-    return stdout.includes("must run quorate init") && stdout;
-  };
-  assert.doesNotMatch(await until("status asks for init", isUnfounded, CHAIN_MS), /ethereum works/);
-  await Promise.all([init("n2"), init("n3")]);
-  await network.allSign(...founders);
-  for (const name of founders) await network.serves(name);
+  await found(network);
   const transfers = new Transfers();
   await transfers.goOn();
   assert.match(
@@ -459,7 +499,7 @@ test("four organisations found a network, withstand and expel a hostile validato
   const block = 1 + Number(/ethereum up to block (\d+)/.exec(await network.run(commands("Back up")))![1]);
   await transfers.goOn();
   await transfers.stop();
-  await network.kill("n1", "n3", "n5");
+  await network.kill("n1", "n3", "n5", "f1", "f2", "f3");
   const members = ["n1", "n2", "n3", "n5"] as const;
   const printed = await network.run(commands("Restore a backup"));
   assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
@@ -471,6 +511,7 @@ test("four organisations found a network, withstand and expel a hostile validato
   const trusted = `--trusted-block ${block - 1}:${(await clientOf("n1").getBlock()).hash}`;
   await network.kill("n1");
   await addTransition(network, entry);
+  await addTransition(network, { block: block + 1, gaslimit: 20_000_000, requesttimeoutseconds: 1 });
   await Promise.all(members.map((name) => network.start(name, `${asOther(restart, name).trim()} ${trusted}`)));
   for (const name of members) await hasHistory(name, saved);
   await network.hasValidators(...members);
@@ -478,7 +519,12 @@ test("four organisations found a network, withstand and expel a hostile validato
     assert.equal((await statsOf(name))["abstainingPower"], 1);
   }
   for (const name of members) await network.run(asOther(commands("Restore a backup", 2), name));
+  await network.run("rm -r f1");
+  await network.start("f1", commands("Start the followers"));
   const later = new Transfers();
+  await later.goOn();
+  assert.equal((await clientOf("f1").getBlock()).gasLimit, 20_000_000n);
+  await later.whilePaused(sendSlow);
   await later.goOn();
 
   // With n2 down, the chain cannot continue without n3, so after another lost disk it takes an operator to resume it.

@@ -67,7 +67,7 @@ interface Chain {
   readonly age: number;
   /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
   readonly overdue: number;
-  /** Whether all nodes are independent and unhealthy. Such a node runs only the chain, so the chain is the reason. */
+  /** Whether all nodes are unhealthy for a reason that none of their replicated groups gives, which leaves the chain. */
   readonly isUnserved: boolean;
 }
 
@@ -87,7 +87,8 @@ function chainOf({ nodes }: Survey): Chain | undefined {
     age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
     overdue: Math.min(...chains.map((stats) => stats["secondsOverdue"] ?? 0)),
     isUnserved: nodes.every(
-      ({ report }) => report === undefined || (report.independence !== undefined && !report.healthy),
+      ({ report }) =>
+        report === undefined || (!report.healthy && report.groups.every(({ reason }) => reason !== report.reason)),
     ),
   };
 }
@@ -135,7 +136,8 @@ function failuresOf({ nodes }: Survey): readonly string[] {
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;
   if (failuresOf(seen).length > 0 || splitOf(seen) !== undefined) return false;
-  if ((chainOf(seen)?.overdue ?? 0) > STALLED_SECONDS) return false;
+  const chain = chainOf(seen);
+  if (chain !== undefined && (chain.isUnserved || chain.overdue > STALLED_SECONDS)) return false;
   if (groups.length === 0) return nodes.every(({ report }) => report?.healthy === true);
   return groups.every(({ name, quorum }) => quorum && alarmsOf(seen, name).size === 0);
 }

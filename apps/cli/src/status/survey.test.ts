@@ -138,6 +138,13 @@ test("a chain does not work at an independent node that has no state of it", () 
   assert.match(statusText({ nodes, groups: [] }, painter(false)), /^ethereum is not served: the newest block is 0$/m);
 });
 
+test("a cluster does not work if its groups can commit, but no node serves its chain", () => {
+  const unhealthy = { stats: { ethereum: { height: 0 } }, healthy: false, reason: "it has no state" };
+  const nodes = voters.map((name) => answered(name, name === "n1" ? { role: "leader" } : {}, unhealthy));
+  const groups = groupsOf(nodes);
+  assert.deepEqual([groups[0]!.quorum, works({ nodes, groups })], [true, false]);
+});
+
 test("a chain without new blocks has stopped", () => {
   const of = (secondsSinceBlock: number, secondsOverdue = secondsSinceBlock): Survey => {
     const stats = { ethereum: { height: 23, secondsSinceBlock, secondsOverdue } };

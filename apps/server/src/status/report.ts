@@ -109,8 +109,12 @@ export class Reporter {
     const groups = this.runningGroups;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
     await this.supervisor.refresh();
-    const stalls = Array.from(this.services.values(), ({ stall }) => stall?.() ?? "");
-    return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
+    return faults.find((fault) => fault !== "") ?? this.stall;
+  }
+
+  /** The reason why a service makes no progress, as of the supervisor's last refresh; "" if all services do. */
+  private get stall(): string {
+    return Array.from(this.services.values(), ({ stall }) => stall?.() ?? "").find((stall) => stall !== "") ?? "";
   }
 
   /** The active alarms that make this node reject writes, by group name. */
@@ -125,7 +129,8 @@ export class Reporter {
 
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
-    const { node, settings, members, reason } = this;
+    const { node, settings, members } = this;
+    const reason = this.reason || this.stall;
     const { charter, heir } = node.standing ?? {};
     const resumedMs = Math.max(charter?.resumedMs ?? 0, this.divergedMs ?? 0);
     return {

@@ -68,6 +68,14 @@ test("a transaction reaches each node once, and no node has more than six neighb
   for (const node of NODES) assert.ok(simulation.process(node)!.neighbours.all.length <= 6);
 });
 
+test("a pinned node stays a neighbour while the others are replaced", () => {
+  const { simulation, spread } = start();
+  simulation.request("n17", { type: "peers", peers: [], pinned: NODES.slice(20) });
+  simulation.runFor(60_000);
+  const reached = spread("n17", Uint8Array.of(0));
+  assert.ok(NODES.slice(20).every((node) => reached.includes(node)));
+});
+
 test("a transaction reaches all nodes although a fifth of them announce and withhold it", () => {
   assert.deepEqual(start(5).spread("n17", VALID), allBut("n17"));
 });

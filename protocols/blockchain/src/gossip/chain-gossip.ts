@@ -89,8 +89,10 @@ export class ChainGossip implements Process<GossipVocabulary> {
   onStart(): void {}
 
   onRequest(ctx: Ctx, id: RequestId, request: GossipRequest): void {
-    if (request.type === "peers") this.peers = request.peers;
-    else if (request.type === "spread") this.spread(ctx, request.transaction, request.from);
+    if (request.type === "peers") {
+      this.peers = request.peers;
+      this.neighbours.pin(ctx, request.pinned ?? []);
+    } else if (request.type === "spread") this.spread(ctx, request.transaction, request.from);
     else this.neighbours.setContacts(ctx, request.self, request.contacts);
     ctx.replyEagerly(id, "done");
   }

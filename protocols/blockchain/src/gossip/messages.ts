@@ -25,8 +25,11 @@ export type GossipMessage =
   | { readonly type: "transactions"; readonly transactions: readonly Uint8Array[] };
 
 export type GossipRequest =
-  /** Replaces the list of peers (the other validators), like the engine's request of the same name. */
-  | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  /**
+   * Replaces the list of peers (the other validators), like the engine's request of the same name. The `pinned` nodes are
+   * neighbours until the next such request, beside those that this node finds. They are never replaced or advertised.
+   */
+  | { readonly type: "peers"; readonly peers: readonly NodeId[]; readonly pinned?: readonly NodeId[] }
   /**
    * Send this once after each start. `contacts` are the seed nodes through which this node finds neighbours, and `self`
    * is the name by which they reach it.

@@ -33,9 +33,17 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   /** The name by which other nodes reach this one. Undefined until `setContacts` is called. */
   private self: NodeId | undefined;
   contacts: readonly NodeId[] = [];
+  /** The neighbours that the operator has chosen. HyParView does not know them, so strangers cannot displace them. */
+  private pinned: readonly NodeId[] = [];
 
   get all(): readonly NodeId[] {
-    return [...this.view.active.keys()];
+    return [...new Set([...this.pinned, ...this.view.active.keys()])];
+  }
+
+  pin(ctx: Ctx, nodes: readonly NodeId[]): void {
+    if (nodes.join() === this.pinned.join()) return;
+    this.pinned = nodes;
+    this.output(ctx);
   }
 
   /** Joins the overlay network; called once. Without contacts, this node waits for others to join it. */

@@ -49,7 +49,7 @@ export interface StakeConfig extends ChainConfig {
    */
   readonly downtimeBlocks: number;
   /**
-   * Changes of the periods or the validators from given heights on, lowest first. Must be the same on every node. One may
+   * Changes of the periods, `proposeMs` or the validators from given heights on, lowest first. Must be the same on every node. One may
    * be added at a restart, but only for a height at which no node has a block yet.
    */
   readonly transitions: readonly Transition[];

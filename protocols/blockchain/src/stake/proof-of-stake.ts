@@ -123,6 +123,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return periodAt(this.config.transitions, this.head.height + 1, "periodMs") ?? this.config.periodMs;
   }
 
+  private get proposeMs(): number {
+    return periodAt(this.config.transitions, this.head.height + 1, "proposeMs") ?? this.config.proposeMs;
+  }
+
   protected override get emptyPeriodMs(): number | undefined {
     return periodAt(this.config.transitions, this.head.height + 1, "emptyPeriodMs") ?? this.config.emptyPeriodMs;
   }
@@ -224,7 +228,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    * turn.
    */
   private startRound(ctx: Ctx, round: number): void {
-    const { proposeMs, growthMs, resendMs } = this.config;
+    const { growthMs, resendMs } = this.config;
     if (round > 0) ctx.note({ type: "round", height: this.height, round });
     this.round = round;
     this.step = "propose";
@@ -238,7 +242,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     for (const timer of ["propose", "prevoteTimeout", "precommitTimeout"] as const) {
       ctx.cancelTimer(timer);
     }
-    ctx.setTimer("proposeTimeout", proposeMs + round * growthMs);
+    ctx.setTimer("proposeTimeout", this.proposeMs + round * growthMs);
     ctx.setTimer("resend", resendMs, resendMs);
     this.validateCandidates(ctx);
     if (proposerOf(this.seats, round) === this.voter) this.makeProposal(ctx);
@@ -526,7 +530,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    */
   private validateCandidates(ctx: Ctx): void {
     const { round, seats, valid, overtime } = this;
-    const [proposer, limitMs] = [proposerOf(seats, round), this.config.proposeMs];
+    const [proposer, limitMs] = [proposerOf(seats, round), this.proposeMs];
     for (const [hash, block] of this.proposals.takeUnasked([this.proposals.of(round)?.hash, valid?.hash])) {
       const isOthers = hash !== valid?.hash && proposer !== this.config.signer?.address;
       // Only the first rounds have a limit, so that a height is decided even if all blocks are slow (stake-L3).

@@ -24,6 +24,7 @@ export interface Transition {
   /** Replace the settings with these names. */
   readonly periodMs?: number;
   readonly emptyPeriodMs?: number;
+  readonly proposeMs?: number;
 }
 
 const FIELDS: OptionNames<Transition> = {
@@ -32,6 +33,7 @@ const FIELDS: OptionNames<Transition> = {
   restart: true,
   periodMs: true,
   emptyPeriodMs: true,
+  proposeMs: true,
 };
 
 /** @throws TypeError or RangeError if no chain can have these transitions. */
@@ -60,11 +62,11 @@ export function entering(transitions: readonly Transition[], state: StakeState):
   return { ...state, validators, admitted: validators.map(({ address }) => address), ballots: [] };
 }
 
-/** Returns the latest value that a transition has given to a period, for the block of this height. */
+/** Returns the latest value that a transition has given to a period or a timeout, for the block of this height. */
 export function periodAt(
   transitions: readonly Transition[],
   height: number,
-  name: "periodMs" | "emptyPeriodMs",
+  name: "periodMs" | "emptyPeriodMs" | "proposeMs",
 ): number | undefined {
   return transitions.findLast((each) => each.height <= height && each[name] !== undefined)?.[name];
 }

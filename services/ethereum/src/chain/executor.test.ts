@@ -6,9 +6,12 @@ import { test } from "node:test";
 import { type Input, RLP } from "@ethereumjs/rlp";
 import { createLegacyTx } from "@ethereumjs/tx";
 
-import { addresses, keys, open, proposal, rules, transfer } from "../execution-client.fixture.ts";
+import { addresses, extend, keys, open, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { BlockExecution } from "../execution/block-execution.ts";
 import { itemCount } from "../execution/decoding.ts";
+import { hashOf } from "../execution/transactions.ts";
+import { ExecutionClient } from "../execution-client.ts";
+import { MemoryStore } from "../storage/store.ts";
 import { encodePayload } from "./executor.ts";
 
 const legacy = () => {
@@ -90,4 +93,27 @@ test("transactions that fail do not give a build new time", async (t) => {
   await executor.build(chain.head, proposal(chain.head), all, { beginMs: 1000 });
   const tried = include.mock.calls.map(({ arguments: [tx] }) => all.findIndex((each) => each === tx));
   assert.deepEqual(tried, [0, 1, 0, 2, 0, 3, 0]);
+});
+
+test("a transition changes the gas limit from its block on, and the pool drops what no longer fits", async () => {
+  const transitions = [{ block: 2, gasLimit: 100_000 }, { block: 3 }, { block: 4, gasLimit: 60_000_000 }];
+  const [client, outdated] = [
+    await ExecutionClient.open(new MemoryStore(), { ...settings, transitions }),
+    await open(),
+  ];
+  const { chain, pool, executor } = client;
+  const large = createLegacyTx({ gasLimit: 100_001, gasPrice: 3_000_000_000n }, { common: rules }).sign(keys[0]!);
+  for (const tx of [large, legacy()]) await pool.add(tx);
+  const grow = async () => {
+    await chain.adopt((await extend(client, chain.head)).hash);
+    return chain.head.block.header.gasLimit;
+  };
+  assert.equal(await grow(), 30_000_000n);
+  assert.deepEqual([pool.size, pool.dropped(hashOf(large))?.message], [1, "exceeds block gas limit"]);
+  await assert.rejects(pool.add(large), /exceeds block gas limit/);
+  // A block with the old limit is invalid, even if the node stored it before its operator added the transition.
+  const stale = await extend(outdated, await extend(outdated, outdated.chain.head));
+  await chain.add(stale);
+  assert.equal((await executor.execute(encodePayload(stale), chain.head, proposal(chain.head))).type, "invalid");
+  assert.deepEqual([await grow(), await grow(), await grow()], [100_000n, 100_000n, 60_000_000n]);
 });

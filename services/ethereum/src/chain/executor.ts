@@ -9,9 +9,10 @@ import type { VM } from "@ethereumjs/vm";
 
 import { BlockExecution, type BlockStart } from "../execution/block-execution.ts";
 import { decodable, itemCount } from "../execution/decoding.ts";
-import { ExecutionTimeout, type Machine } from "../execution/machine.ts";
+import type { Machine } from "../execution/machine.ts";
 import { asAnySender } from "../execution/message.ts";
 import type { Rules } from "../execution/rules.ts";
+import { ExecutionTimeout } from "../execution/stopwatch.ts";
 import {
   blobFeeCapOf,
   blobGasOf,
@@ -50,11 +51,10 @@ export interface BuildOptions {
   readonly signal?: AbortSignal;
   /** No further transaction is started after this many milliseconds. */
   readonly beginMs?: number;
-  /**
-   * The time limit for a transaction with more gas than Ethereum allows. A chain can allow so much that an endless loop
-   * would run for minutes. A transaction that exceeds the limit is dropped.
-   */
-  readonly largeMs?: number;
+  /** The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}. */
+  readonly transactionMs?: number;
+  /** Up to 32 bytes for the block's header. */
+  readonly extraData?: Uint8Array;
 }
 
 export interface ExecutorOptions {
@@ -92,8 +92,6 @@ const EXTRA_BYTES = 32;
 const GAS_PER_ITEM = 500n;
 /** The RLP items that every payload may have, for its header. */
 const HEADER_ITEMS = 100;
-/** The most gas that a transaction may have on Ethereum (EIP-7825). At worst, it takes about half a minute. */
-const USUAL_GAS = 2n ** 24n;
 
 /**
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
@@ -107,6 +105,9 @@ class Unacceptable extends Error {
     this.transaction = transaction;
   }
 }
+
+/** Thrown when a transaction exceeds the `transactionMs` of a build. */
+export class TooSlow extends Unacceptable {}
 
 export class Executor {
   private readonly options: ExecutorOptions;
@@ -138,20 +139,18 @@ export class Executor {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    { signal, beginMs = Infinity, largeMs }: BuildOptions = {},
+    { signal, beginMs = Infinity, transactionMs = Infinity, extraData = new Uint8Array(0) }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { machine, impersonation } = this.options;
     const rules = this.options.rules.at(proposal.timestamp);
-    const start = startOf(parent, proposal, rules);
+    const start = { ...startOf(parent, proposal, rules), extraData };
     const deadlineMs = performance.now() + beginMs;
     let accepted = candidates;
     for (;;) {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
-          const execute = () => execution.include(tx);
-          const isLimited = largeMs !== undefined && tx.gasLimit > USUAL_GAS;
-          const run = isLimited ? () => machine.within(largeMs, execute) : execute;
+          const run = () => machine.within(transactionMs, () => execution.include(tx));
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
         await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
@@ -168,19 +167,14 @@ export class Executor {
         // Each failure starts the block again. Once the time is up, keep only the transactions that have succeeded.
         if (performance.now() > deadlineMs) accepted = accepted.slice(0, index + 1);
         const isLate = cause instanceof ExecutionTimeout;
-        if (isLate && largeMs !== undefined) {
-          // Leave the later large transactions to another block, because each of them might waste as much time.
-          accepted = accepted.filter((tx, i) => i < index || tx.gasLimit <= USUAL_GAS);
-          this.options.onUnacceptable(transaction, `execution takes more than ${largeMs} ms`);
-          continue;
-        }
-        // Without `largeMs`, a timeout means that this is only a preview of the next block. End the preview just before
+        if (isLate && transactionMs < Infinity) throw new TooSlow(transaction, cause);
+        // Without `transactionMs`, a timeout means that this is only a preview of the next block. End the preview just before
         // the slow transaction. After any other failure, remove only the failed transaction.
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
         // Strip the parenthesized dump of internal state that the EVM library appends to its error messages.
-        this.options.onUnacceptable(transaction, textOf(cause).split(" (")[0]!);
+        this.options.onUnacceptable(transaction, messageOf(cause).split(" (")[0]!);
       }
     }
   }
@@ -198,7 +192,7 @@ export class Executor {
   ): Promise<Verdict> {
     const { machine, get, waiting } = this.options;
     const rules = this.options.rules.at(proposal.timestamp);
-    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? parent.block.header.gasLimit);
+    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? rules.gasLimitAfter(parent.block.header));
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
     const { header, items } = decoded;
     const hash = bytesToHex(header.hash());
@@ -232,7 +226,7 @@ export class Executor {
     } catch (error) {
       if (error instanceof ReadFailure) throw error;
       if (error instanceof ExecutionTimeout) return { type: "late" };
-      return { type: "invalid", reason: textOf(error) };
+      return { type: "invalid", reason: messageOf(error) };
     }
   }
 }
@@ -256,7 +250,7 @@ function decodePayload(bytes: Uint8Array, rules: Rules, gasLimit: bigint) {
     const header = createBlockHeaderFromBytesArray(fields, { common: rules });
     return header.extraData.length > EXTRA_BYTES ? "the extra data is too long" : { header, items };
   } catch (error) {
-    return textOf(error);
+    return messageOf(error);
   }
 }
 
@@ -273,16 +267,13 @@ function verdictOn(bytes: Uint8Array, block: ExecutedBlock): Verdict {
   };
 }
 
-function textOf(error: unknown): string {
-  return messageOf(error);
-}
-
 /** Whether a header has the expected values in the fields that are decided before any transaction runs. */
 function isStartOf(expected: BlockHeader, header: BlockHeader): boolean {
   return (
     Buffer.compare(expected.parentHash, header.parentHash) === 0 &&
     Buffer.compare(expected.mixHash, header.mixHash) === 0 &&
     expected.coinbase.equals(header.coinbase) &&
+    expected.gasLimit === header.gasLimit &&
     expected.timestamp === header.timestamp
   );
 }
@@ -309,7 +300,7 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
     coinbase: proposal.coinbase,
     mixHash: proposal.random,
     extraData: new Uint8Array(0),
-    gasLimit: proposal.gasLimit ?? header.gasLimit,
+    gasLimit: proposal.gasLimit ?? rules.gasLimitAfter(header),
     baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent, rules),
     excessBlobGas: header.calcNextExcessBlobGas(rules),
   };

@@ -24,6 +24,8 @@ async function start(t: TestContext) {
       wake();
     },
     mine: () => wake(),
+    limitMs: () => Infinity,
+    validators: () => [],
     onInvalid: (_hash, reason) => assert.fail(reason),
     onFatal: (error) => assert.fail(String(error)),
   });

@@ -16,13 +16,14 @@ import { powersIn } from "../staking/contract.ts";
 import type { Change, Store } from "../storage/store.ts";
 import { BlockBuilder, type Build } from "./block-builder.ts";
 import { executedHashOf, placing, storedBlock, storedBlocks, storing } from "./engine-blocks.ts";
+import { type SlowOptions, SlowTransactions } from "./slow-transactions.ts";
 
 export interface OpenExecution {
   readonly client: ExecutionClient;
   readonly store: Store;
 }
 
-export interface LinkOptions {
+export interface LinkOptions extends SlowOptions {
   /** Resolves once the chain's store is open. The engine's outputs are queued until then. */
   readonly execution: Promise<OpenExecution>;
   /** The genesis block's hash in the consensus engine. */
@@ -38,11 +39,6 @@ export interface LinkOptions {
 
 /** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
-/**
- * A proposer stops adding transactions to its block after this time, and drops a large one that needs as long on its
- * own. Gas alone is too loose a bound, because the slowest instructions would take minutes to use up a large block.
- */
-const BUILD_MS = 10_000;
 
 interface ValidBlock {
   /** The block's hash in the consensus engine. */
@@ -69,6 +65,7 @@ export class ConsensusLink {
   /** Old blocks are read beside the other work, so that other nodes' requests cannot delay the next block. */
   private readonly reads = new OneAtATime();
   private readonly builder: BlockBuilder;
+  private readonly slow: Promise<SlowTransactions>;
   private archived = 0;
   /** The block that was validated last. It is cached because most of the engine's outputs are about it. */
   private valid: ValidBlock | undefined;
@@ -91,6 +88,7 @@ export class ConsensusLink {
       },
       onError: options.onFatal,
     });
+    this.slow = options.execution.then(({ client }) => new SlowTransactions(client, options));
     void options.execution.then(({ client: { chain, pool } }) => {
       return chain.onHead((change) => pool.reportReturned(change));
     });
@@ -155,16 +153,11 @@ export class ConsensusLink {
 
   private async build(wanted: Build, signal: AbortSignal): Promise<Uint8Array> {
     const { parent, timestamp, proposer, offenders } = wanted;
-    const { client } = await this.options.execution;
+    const slow = await this.slow;
     const base = await this.executed(parent);
     const coinbase = createAddressFromString(proposer);
     const proposal = { ...proposalOf(parent, timestamp, coinbase), offenders };
-    const block = await client.executor.build(base, proposal, client.candidates(), {
-      signal,
-      beginMs: BUILD_MS,
-      largeMs: BUILD_MS,
-    });
-    return encodePayload(block);
+    return encodePayload(await slow.build(base, proposal, signal));
   }
 
   private async mine(wanted: Extract<EngineOutput, { readonly type: "mine" }>): Promise<void> {

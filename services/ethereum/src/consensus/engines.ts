@@ -62,8 +62,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const genesis = genesisOf(kind, validators, first);
   // Start without peers. The node tells the engine about them once it is running.
   const config = { crypto, genesis, peers: [], ...(signer && { signer }) };
-  const { periodS, emptyPeriodS } = paceOf(kind, timing);
-  const { epochBlocks, requestTimeoutSeconds } = timing;
+  const { periodS, emptyPeriodS, proposeMs } = paceOf(kind, timing);
+  const { epochBlocks } = timing;
   const signed = {
     ...config,
     periodMs: periodS * 1000,
@@ -73,7 +73,7 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const byzantine = {
     ...signed,
     transitions: (options.transitions ?? []).map(transitionOf),
-    ...(requestTimeoutSeconds && { proposeMs: requestTimeoutSeconds * 1000 }),
+    proposeMs,
     ...(downtimeBlocks && { downtimeBlocks }),
   };
   const difficulty = { ...DIFFICULTY, blockMs: periodS * 1000 };
@@ -96,11 +96,12 @@ export function createEngine(options: EngineOptions): CreatedEngine {
 
 function transitionOf(transition: ChainTransition): Transition {
   const { block: height, validators, restart } = transition;
-  const { periodS, emptyPeriodS } = paceOf("bft", transition);
+  const { periodS, emptyPeriodS, proposeMs } = paceOf("bft", transition);
   return {
     height,
     periodMs: periodS * 1000,
     emptyPeriodMs: emptyPeriodS * 1000,
+    proposeMs,
     ...(validators && { validators }),
     ...(restart && { restart }),
   };

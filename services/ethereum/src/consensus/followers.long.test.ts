@@ -19,14 +19,21 @@ async function isIncluded(hash: unknown, nodes: Iterable<Running>): Promise<void
 for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
   test(`by ${kind}, nodes that are no members follow through each other, and outlive their contact`, async (t) => {
     const isConsortium = kind === "bft";
-    const network = await startNetwork(t, { kind, isConsortium, acceptsFollowers: true });
+    const network = await startNetwork(t, {
+      kind,
+      isConsortium,
+      acceptsFollowers: !isConsortium,
+      listed: ["n5", "n6"],
+    });
     const { running } = network;
-    const first = await network.follow("f1", running.get("n1")!);
+    // In a consortium, the public reaches only the followers that the validators list.
+    const [one, other] = isConsortium ? [await network.start("n5"), await network.start("n6")] : running.values();
+    const first = await network.follow("f1", one!);
     const second = await network.follow("f2", first);
-    const third = await network.follow("f3", second, running.get("n2")!);
+    const third = await network.follow("f3", second, other!);
     await isIncluded(await transfer(second.url, 0), running.values());
     await first.stop();
-    await running.get("n1")!.stop();
+    await one!.stop();
     await isIncluded(await transfer(second.url, 1), [second, third, running.get("n4")!]);
     if (!isConsortium) assert.equal(running.get("n4")!.chain.stats()["neighbours"], 0);
     assert.deepEqual(network.problems, []);
@@ -36,7 +43,10 @@ for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
 test("a follower that no peer accepts has no state, and so answers nothing", async (t) => {
   const network = await startNetwork(t, { kind: "bft", isConsortium: true });
   const follower = await network.follow("f1", network.running.get("n1")!);
-  assert.match(Object.values(follower.chain.linkProblems).join(), /without --accept-followers/);
+  assert.match(
+    Object.values(follower.chain.linkProblems).join(),
+    /accepts only validators and the keys in its --peers/,
+  );
   const response = await fetch(follower.url, {
     method: "POST",
     body: '{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}',

@@ -20,14 +20,10 @@ const SENDER_BYTES = 4 << 20;
 /** A waiting message counts as this much larger, so that tiny messages cannot pile up. */
 const MESSAGE_BYTES = 512;
 /**
- * The time that one sender's transactions may take in each second. Its further ones wait. Nothing shows whether a
+ * The time that verifying one sender's transactions may take in each second. Its further ones wait. Nothing shows whether a
  * transaction will ever be paid for, so all of them count. A chain at full speed needs about this much.
  */
 const MS_PER_SECOND = 330;
-/** The work of the pool, which is not measured because it may wait for the disk. */
-const POOL_MS = 0.05;
-/** A transaction that the pool refuses counts this many times, because a correct node rarely sends one. */
-const REFUSED_WEIGHT = 4;
 /** How many transactions are verified in a row before yielding to the event loop. */
 const AT_ONCE = 50;
 
@@ -83,25 +79,24 @@ export class IncomingTransactions {
 
   private async add(client: ExecutionClient, from: NodeId, bytes: Uint8Array): Promise<void> {
     const startMs = performance.now();
-    const charge = (ms: number): void => this.allowances.spend(performance.now(), from, ms);
+    const charge = (): void => this.allowances.spend(performance.now(), from, performance.now() - startMs);
     // Correct nodes resend the transactions that wait, so a duplicate is not decoded again.
-    if (client.pool.get(hashInBlock(bytes)) !== undefined) return charge(performance.now() - startMs);
-    let workMs: number | undefined;
+    if (client.pool.get(hashInBlock(bytes)) !== undefined) return charge();
+    let isWellFormed = false;
     try {
       const tx = readTransaction(bytes, client.rules);
       if (Buffer.compare(bytes, tx.serialize()) !== 0) throw new Rejection("rlp: non-canonical encoding");
-      workMs = performance.now() - startMs + POOL_MS;
+      isWellFormed = true;
+      charge();
       checkLowestFee(tx, client.rules);
       await client.pool.add(tx);
-      charge(workMs);
       // Pass on the transaction's own bytes, because `bytes` is a view that would keep the whole message in memory.
       this.onAccepted(tx.serialize(), from);
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       // Blame the peer only for a malformed transaction. An honest peer's transaction can be refused too, if this node
       // has a full pool or a newer state.
-      if (workMs === undefined) this.faults.add(performance.now(), from);
-      else charge(REFUSED_WEIGHT * workMs);
+      if (!isWellFormed) this.faults.add(performance.now(), from);
     }
   }
 }

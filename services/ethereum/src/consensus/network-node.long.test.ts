@@ -13,12 +13,9 @@ function isIn(url: string, hash: unknown): () => Promise<boolean> {
   return async () => (await call(url, "eth_getTransactionReceipt", hash)).result !== null;
 }
 
-/**
- * Sends a transaction that takes each node seconds to execute: an endless loop with nearly the maximum gas for a
- * transaction.
- */
+/** Sends an endless loop that takes each node many slices to execute, but stays far below the time limit. */
 async function sendSlow(url: string, nonce: number): Promise<unknown> {
-  const fields = { data: "0x5b5f56", gas: 16_000_000n, gasPrice: 3_000_000_000n } as const;
+  const fields = { data: "0x5b5f56", gas: 4_000_000n, gasPrice: 3_000_000_000n } as const;
   const raw = await alice.signTransaction({ ...fields, nonce, chainId: 31_337 });
   return (await call(url, "eth_sendRawTransaction", raw)).result;
 }

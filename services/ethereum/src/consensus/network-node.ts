@@ -64,7 +64,7 @@ export interface NetworkOptions {
   readonly chain: ChainSettings;
   /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming;
-  /** Under Byzantine consensus, the later changes of the periods and the validators. They must be the same on every node. */
+  /** Under Byzantine consensus, the later changes of the chain's settings. They must be the same on every node. */
   readonly transitions?: readonly ChainTransition[];
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
@@ -76,6 +76,8 @@ export interface NetworkOptions {
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
   readonly key: Uint8Array | undefined;
+  /** The private key by which a consortium's validator recognises this follower. It signs no blocks and no votes. */
+  readonly followerKey?: Uint8Array | undefined;
   /**
    * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
    * on every node. Default: 1,000.
@@ -190,6 +192,8 @@ export class NetworkNode {
     this.link = new ConsensusLink({
       execution: this.execution,
       genesis: genesisHash,
+      limitMs: () => this.pace.proposeMs,
+      validators: () => engine.validators,
       ask: (request) => this.consensus.request(request, () => {}),
       mine: (header, target) => this.miner.search(header, target, headMs() - node.clock.wallMs()),
       onInvalid: (hash, reason) => {
@@ -219,7 +223,11 @@ export class NetworkNode {
       onError,
       stopped: "refused",
     });
-    this.overlay = this.createOverlay(signer, byzantineState, onError);
+    this.overlay = this.createOverlay(
+      signer ?? (options.followerKey && signerOf(options.followerKey)),
+      byzantineState,
+      onError,
+    );
     this.sync = this.createSync(genesis);
   }
 
@@ -284,9 +292,9 @@ export class NetworkNode {
    */
   async listen(address: Address): Promise<Address> {
     const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
-    const { stateHistory, senders, onFatal: onError } = this.options;
+    const { stateHistory, senders, transitions, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
-    const settings = { ...chain, senders, ...(history && { history }) };
+    const settings = { ...chain, senders, transitions, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis, this.schedule);
     const { client } = this.open;
     this.oversight = await this.oversee(this.open);

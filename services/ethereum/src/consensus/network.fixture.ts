@@ -31,6 +31,9 @@ type Settings = Pick<NetworkOptions, "kind"> &
   Partial<NetworkOptions> & {
     /** Whether the nodes are independent and know each other by their keys. By default they form a cluster. */
     readonly isConsortium?: boolean;
+    /** The further nodes that a consortium's validators list: followers, and validators that are not admitted yet. */
+    readonly listed?: readonly string[];
+    /** Whether the members of a cluster accept anybody. A consortium's validators never do. */
     readonly acceptsFollowers?: boolean;
   };
 
@@ -53,7 +56,8 @@ export class Network {
 
   /**
    * Starts a member of the cluster, or a node of the consortium that lists the initial validators.
-   * @param key - The node's validator key. By default, only the initial validators have one.
+   * @param key - The node's validator key. By default, only the initial validators have one. In a consortium, a node
+   * without it is a follower that accepts anybody.
    */
   start(
     name: string,
@@ -65,11 +69,15 @@ export class Network {
     const peering = { listenAt: addressFor(name), host, listed: [], acceptsFollowers };
     if (!isConsortium)
       return this.launch(name, this.addresses, { key, peering: acceptsFollowers ? peering : undefined });
-    const listed = VALIDATORS.map((each) => ({
+    const listed = [...VALIDATORS, ...(this.settings.listed ?? [])].map((each) => ({
       key: addressOf(keyOf(each)),
       address: formatAddress(addressFor(each)),
     }));
-    return this.launch(name, new Map([[name, ANY_PORT]]), { key, peering: { ...peering, listed } });
+    return this.launch(name, new Map([[name, ANY_PORT]]), {
+      key,
+      followerKey: key === undefined ? keyOf(name) : undefined,
+      peering: { ...peering, listed, acceptsFollowers: key === undefined },
+    });
   }
 
   /** Starts a follower of the given nodes. It runs outside their cluster, in a cluster of its own. */
@@ -82,7 +90,7 @@ export class Network {
   private async launch(
     name: string,
     members: Map<string, Address>,
-    { peering, ...own }: Pick<NetworkOptions, "key" | "peering" | "isNewcomer">,
+    { peering, ...own }: Pick<NetworkOptions, "key" | "followerKey" | "peering" | "isNewcomer">,
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);

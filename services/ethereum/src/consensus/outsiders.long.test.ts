@@ -19,6 +19,7 @@ import { readTransaction } from "../pool/admission.ts";
 import { Rejection } from "../pool/rejection.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { networkChain } from "./network-node.ts";
+import { SlowTransactions } from "./slow-transactions.ts";
 
 const FREE = { ...settings, freeGas: true, genesis: { ...genesis, baseFeePerGas: 0n } };
 
@@ -135,14 +136,14 @@ test("no odd input to a precompiled contract halts a chain", async () => {
   assert.equal(await survive(all), all.length);
 });
 
-test("with unlimited free gas, a proposer drops endless transactions and includes the others", async () => {
+test("with unlimited free gas, a proposer leaves out endless transactions and includes the others", async () => {
   const gasLimit = 2n ** 52n;
   const client = await ExecutionClient.open(new MemoryStore(), {
     ...FREE,
     hardfork: "prague",
     genesis: { ...FREE.genesis, gasLimit },
   });
-  const { chain, executor, pool } = client;
+  const { chain, pool } = client;
   const endless = { gasLimit: gasLimit / 4n };
   const fields = [
     // An endless loop, and 2^32 - 1 rounds of the precompiled contract BLAKE2F.
@@ -154,10 +155,11 @@ test("with unlimited free gas, a proposer drops endless transactions and include
     return createLegacyTx(each, { common: client.rules }).sign(keys[i]!);
   });
   for (const tx of [loop!, rounds!, payment!]) await pool.add(tx);
+  const proposer = new SlowTransactions(client, { limitMs: () => 500, validators: () => [] });
   for (const slow of [loop!, rounds!]) {
-    const { block } = await executor.build(chain.head, proposal(chain.head), client.candidates(), { largeMs: 50 });
-    assert.deepEqual(block.transactions.map(hashOf), [hashOf(payment!)]);
-    assert.match(pool.dropped(hashOf(slow))!.message, /takes more than 50 ms/);
+    const { block } = await proposer.build(chain.head, proposal(chain.head), new AbortController().signal);
+    assert.deepEqual([block.transactions.map(hashOf), block.header.extraData], [[hashOf(payment!)], slow.hash()]);
+    pool.drop(hashOf(slow));
   }
 });
 

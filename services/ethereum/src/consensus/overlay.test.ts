@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { test, type TestContext } from "node:test";
 
-import type { EngineRequest, EngineVocabulary, Signer } from "@quorate/blockchain";
+import type { EngineRequest, EngineVocabulary, GossipVocabulary, Signer } from "@quorate/blockchain";
 import { formatAddress, PeerWarnings } from "@quorate/net";
 import { createLogger } from "@quorate/net/logging";
 import { ANY_PORT } from "@quorate/testkit/service";
@@ -21,8 +21,9 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
   /** What the gossip process and the relay for downloads have received. */
   const others: unknown[] = [];
   const requests: EngineRequest[] = [];
+  const gossip: GossipVocabulary["Request"][] = [];
   const idle = {
-    request: () => 0,
+    request: (request: GossipVocabulary["Request"]) => gossip.push(request),
     receive: (from: string, message: unknown) => others.push({ from, message }),
     unreachable: () => {},
   };
@@ -52,7 +53,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
   });
   t.after(() => overlay.close());
   const address = formatAddress((await overlay.listen())!);
-  return { overlay, address, key: signer.address, received, others, requests, state };
+  return { overlay, address, key: signer.address, received, others, requests, gossip, state };
 }
 
 test("only a current validator's votes reach the engine, and the peers follow the head", async (t) => {
@@ -143,4 +144,15 @@ test("however much gossip a validator has to pass on, only a little of it is ahe
   overlay.send(to, { type: "engine", message: { type: "votes", height: 2, votes: [] } });
   await until("the vote arrives", () => a.received.length > 0);
   assert.ok(a.others.length > 2000 && a.others.length < 2200, `${a.others.length} were sent`);
+});
+
+test("a validator and its follower are neighbours while they are linked, and search for no others through each other", async (t) => {
+  const [follower, b] = [await start(t, OUTSIDER, []), await start(t, B, [])];
+  const { overlay, gossip } = await start(t, A, [follower, b]);
+  const pinned = () => gossip.findLast((request) => request.type === "peers")?.pinned;
+  await until("both are linked", () => overlay.peers.get(validatorName(B.address)) && pinned()?.length);
+  assert.deepEqual(pinned(), [follower.address]);
+  assert.deepEqual(gossip.find((request) => request.type === "contacts")?.contacts, []);
+  await follower.overlay.close();
+  await until("the follower is no neighbour", () => pinned()?.length === 0);
 });

@@ -20,7 +20,6 @@ import type { Driver, ServiceNode } from "@quorate/host";
 import { type Codec, decode, demand, encode, type NodeId, text, union } from "@quorate/kernel";
 import { type Address, formatAddress, type PortTls } from "@quorate/net";
 
-import { itemCount } from "../execution/decoding.ts";
 import type { Gossip } from "../peers/connection.ts";
 import { Founding, type FoundingOptions } from "../peers/founding.ts";
 import type { ListedPeer } from "../peers/listed-peer.ts";
@@ -100,10 +99,6 @@ const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "trans
  */
 const FORWARDED: ReadonlySet<string> = new Set(["join", "forwardJoin", "shuffle"]);
 const FORWARDED_PER_SECOND = 10;
-/** Estimates of the work that follows later for a stranger's transaction, forwarded message, fetch or download. */
-const [TRANSACTION_MS, FORWARD_MS, FETCH_MS, DOWNLOAD_MS] = [0.2, 1, 5, 20];
-/** A transaction takes this much more for each of its RLP items, of which an access list can have thousands. */
-const ITEM_MS = 0.002;
 /** How often a founder without blocks looks for the mark of `quorate init`. */
 const FOUNDING_MS = 200;
 
@@ -134,6 +129,7 @@ export class Overlay {
         tls,
         warnings: node.warnings,
         onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
+        onKeysChanged: () => this.updatePeers(),
         onUnreachable: (other) => this.gossip.unreachable(other),
         onError,
       });
@@ -242,10 +238,8 @@ export class Overlay {
   compareSchedules(): void {
     const { links, options } = this;
     if (links === undefined || this.founding === undefined) return;
-    const kept = links.listed.filter(
-      ({ key, address }) => (options.signer && key) || this.neighbours.includes(address),
-    );
-    const names = [...this.others.map(validatorName), ...kept.map(({ address }) => this.nameAt(address))];
+    const listed = this.contacts.filter((address) => this.neighbours.includes(address));
+    const names = [...this.others.map(validatorName), ...listed.map((address) => this.nameAt(address))];
     for (const name of new Set(names)) {
       if (links.senderAt(name) !== undefined)
         links.send(name, () => encode(PACKET, { type: "schedule", claim: options.claim }));
@@ -270,7 +264,9 @@ export class Overlay {
     }
     const bound = await this.links!.listen(peering.listenAt, peering.host);
     const self = formatAddress({ host: peering.host, port: bound.port });
-    this.gossip.request({ type: "contacts", self, contacts: this.contacts }, () => {});
+    // The kept links take no part in the search for neighbours, so that no stranger's gossip or address travels on them.
+    const contacts = this.contacts.filter((address) => !this.links!.kept.includes(address));
+    this.gossip.request({ type: "contacts", self, contacts }, () => {});
     if (peering.acceptsFollowers) node.logger.info(`a follower of this node needs --peers ${self} ${flags}`);
     return bound;
   }
@@ -297,7 +293,9 @@ export class Overlay {
     }
     const peers = [...this.peers.keys()];
     engine.request({ type: "peers", peers }, () => {});
-    this.gossip.request({ type: "peers", peers }, () => {});
+    // A validator and its follower are always neighbours, because their link is the public's only way to the chain.
+    const pinned = this.links?.kept.filter((name) => this.links!.senderAt(name) && this.nameAt(name) === name) ?? [];
+    this.gossip.request({ type: "peers", peers, pinned }, () => {});
   }
 
   /**
@@ -321,22 +319,19 @@ export class Overlay {
   }
 
   /**
-   * Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later.
+   * Handles a packet from outside the cluster.
    * @throws MalformedInput
    */
-  private receive(sender: Sender, packet: Packet): number {
+  private receive(sender: Sender, packet: Packet): void {
     if (packet.type === "schedule" || packet.type === "scheduled") {
-      this.onClaim(sender, packet.claim, packet.type === "schedule");
-      return 0;
+      return this.onClaim(sender, packet.claim, packet.type === "schedule");
     }
     demand(isWellFormed(packet), "a vote is for a block's hash or for nil");
     if (packet.type === "gossip" && FORWARDED.has(packet.message.type)) {
       const [now, name] = [performance.now(), sender.validator ?? sender.address];
-      if (this.forwarded.waitMs(now, name) > 0) return 0;
+      if (this.forwarded.waitMs(now, name) > 0) return;
       this.forwarded.spend(now, name, 1);
     }
-    // A follower has nothing more important to do than to serve other followers.
-    const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
     const from = this.goesByAddress(packet, sender.address) ? sender.address : this.nameOf(sender);
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
     else if (packet.type === "download") this.relay.receive(from, packet.message);
@@ -345,7 +340,6 @@ export class Overlay {
     else if (OF_NEIGHBOURS.has(packet.message.type) || this.mayVote(sender)) {
       this.options.engine.receive(from, packet.message);
     }
-    return isCharged ? laterWorkOf(packet) : 0;
   }
 
   private onClaim({ address, validator }: Sender, claim: string, isQuestion: boolean): void {
@@ -383,9 +377,6 @@ export class Overlay {
   }
 }
 
-/** The packets for the processes that this node hosts. */
-type Routed = Exclude<Packet, { readonly claim: string }>;
-
 /** The engine only bounds the length of a vote's hash, because it does not know this chain's format of hashes. */
 function isWellFormed(packet: Packet): boolean {
   if (packet.type !== "engine" || packet.message.type !== "votes") return true;
@@ -395,13 +386,4 @@ function isWellFormed(packet: Packet): boolean {
 function gossipIn(packet: Packet): Gossip | undefined {
   if (packet.type !== "gossip") return undefined;
   return OF_TRANSACTIONS.has(packet.message.type) ? "transactions" : "neighbours";
-}
-
-function laterWorkOf(packet: Routed): number {
-  if (packet.type === "founding") return 0;
-  if (packet.type === "download") return DOWNLOAD_MS;
-  if (packet.message.type === "fetch") return FETCH_MS;
-  if (FORWARDED.has(packet.message.type)) return FORWARD_MS;
-  if (packet.message.type !== "transactions") return 0;
-  return packet.message.transactions.reduce((sum, bytes) => sum + TRANSACTION_MS + ITEM_MS * itemCount(bytes), 0);
 }

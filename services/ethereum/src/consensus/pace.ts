@@ -1,6 +1,6 @@
 /** How often a chain makes blocks: the operator's settings, completed by each engine's defaults. */
 
-import { CHAIN_DEFAULTS } from "@quorate/blockchain";
+import { CHAIN_DEFAULTS, STAKE_DEFAULTS } from "@quorate/blockchain";
 
 import type { ChainPlan } from "../genesis/chain-plan.ts";
 import type { BlockTiming, ChainTransition } from "../genesis/parameters.ts";
@@ -17,6 +17,11 @@ export interface Pace {
    * idle, and slows down to `emptyPeriodS`.
    */
   readonly confirmations: number;
+  /**
+   * The time that a proposer has, which is also each transaction's time limit. Under Byzantine consensus it is the timeout
+   * for a proposal. The other engines have no such timeout, so they take its default, or the block period if that is longer.
+   */
+  readonly proposeMs: number;
 }
 
 const PERIOD_S = 1;
@@ -38,8 +43,10 @@ export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
   const periodS = timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
   const isAutomatic = kind !== "proof-of-work" && timing.emptyBlockPeriodSeconds === undefined;
   const emptyPeriodS = isAutomatic ? EMPTY_PERIOD_S : (timing.emptyBlockPeriodSeconds ?? periodS);
-  const confirmations = isByzantine(kind) ? CONFIRMATIONS : CHAIN_DEFAULTS.finalityDepth;
-  return { periodS, emptyPeriodS: Math.max(periodS, emptyPeriodS), confirmations: isAutomatic ? confirmations : 0 };
+  const wanted = isByzantine(kind) ? CONFIRMATIONS : CHAIN_DEFAULTS.finalityDepth;
+  const usualS = STAKE_DEFAULTS.proposeMs / 1000;
+  const proposeMs = 1000 * (isByzantine(kind) ? (timing.requestTimeoutSeconds ?? usualS) : Math.max(usualS, periodS));
+  return { periodS, emptyPeriodS: Math.max(periodS, emptyPeriodS), confirmations: isAutomatic ? wanted : 0, proposeMs };
 }
 
 /** Returns the pace for the block of this height, on a chain whose transitions may have changed the periods. */

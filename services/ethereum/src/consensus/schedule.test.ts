@@ -22,11 +22,15 @@ test("validators and hardforks may be scheduled only for the blocks that a node 
   for (const changes of rewritten) await assert.rejects(new Schedule(changes).adopt(store, head), /changes the past/);
 });
 
-test("a restart cannot be added for a block that a node already has", async () => {
+test("a restart or a gas limit cannot be added for a block that a node already has", async () => {
   const client = await open();
   const head = await extend(client, client.chain.genesis);
   const store = new MemoryStore();
   await new Schedule({ transitions: [] }).adopt(store, client.chain.genesis);
-  const restarted = new Schedule({ transitions: [{ block: 1, restart: "x" }] });
-  await assert.rejects(restarted.adopt(store, head), /changes the past/);
+  for (const change of [{ restart: "x" }, { gasLimit: 100_000 }]) {
+    await assert.rejects(
+      new Schedule({ transitions: [{ block: 1, ...change }] }).adopt(store, head),
+      /changes the past/,
+    );
+  }
 });

@@ -34,7 +34,7 @@ export class Schedule {
 
   /**
    * Records this schedule in the store, in place of the one from the last start.
-   * @throws ServerError if the two give a block up to `head` different validators, restarts or hardforks. Periods may differ, because
+   * @throws ServerError if the two give a block up to `head` different validators, restarts, gas limits or hardforks. Periods and timeouts may differ, because
    * they never decide whether a block is valid.
    */
   async adopt(store: Store, { block: { header } }: ExecutedBlock): Promise<void> {
@@ -58,7 +58,7 @@ export class Schedule {
 }
 
 function replacementsIn(transitions: readonly ChainTransition[]): readonly ChainTransition[] {
-  return transitions.flatMap(({ block, validators, restart }) =>
-    (validators ?? restart) === undefined ? [] : [{ block, validators, restart }],
+  return transitions.flatMap(({ block, validators, restart, gasLimit }) =>
+    (validators ?? restart ?? gasLimit) === undefined ? [] : [{ block, validators, restart, gasLimit }],
   );
 }

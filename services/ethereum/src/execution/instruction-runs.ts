@@ -8,9 +8,7 @@
  */
 
 import type { Common } from "@ethereumjs/common";
-import type { EVMOpts } from "@ethereumjs/evm";
-
-import { watchedInstructions } from "./gas-need.ts";
+import { type EVMOpts, getOpcodesForHF } from "@ethereumjs/evm";
 
 type Opcode = Extract<NonNullable<EVMOpts["customOpcodes"]>[number], { logicFunction: unknown }>;
 type Handler = Opcode["logicFunction"];
@@ -52,7 +50,7 @@ const analyses = new WeakMap<Uint8Array, Analysis>();
  * Returns replacements for the library's instructions. They have the same names, gas prices and effects.
  */
 export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Opcode[] {
-  const opcodeMap = watchedInstructions(rules);
+  const { opcodeMap } = getOpcodesForHF(rules);
   const report: Handler = ({ interpreter }) => onProgress(interpreter.getGasLeft());
   const own: Readonly<Record<number, Handler>> = { [MLOAD]: loadWord, [MSTORE]: storeWord, [JUMPDEST]: report };
   const instructions = opcodeMap.map(({ opcodeInfo, opHandler, gasHandler }, opcode) => {

@@ -8,6 +8,7 @@ import { createContext, Script } from "node:vm";
 import type { VM } from "@ethereumjs/vm";
 
 import { isFast } from "./curves.ts";
+import type { Stopwatch } from "./stopwatch.ts";
 
 /**
  * The time limit for precompiled contracts is enforced only on inputs of at least this size. Shorter inputs finish
@@ -25,27 +26,36 @@ const MANY_ROUNDS = 10_000;
 const CALL = new Script("run()");
 let context: { run?: () => unknown } | undefined;
 
-/**
- * Wraps a VM's precompiled contracts so that they are stopped when time runs out.
- * @param leftMs - Returns how much time the current execution has left.
- * @param timeout - Creates the error to throw on a timeout.
- */
-export function interruptPrecompiles({ evm }: VM, leftMs: () => number, timeout: () => Error): void {
+/** Wraps a VM's precompiled contracts so that they throw `ExecutionTimeout` when the stopwatch reaches its limit. */
+export function interruptPrecompiles({ evm }: VM, stopwatch: Stopwatch): void {
   for (const [address, contract] of evm.precompiles) {
     evm.precompiles.set(address, (input) => {
-      if (!isLong(address, input.data) || leftMs() === Infinity) return contract(input);
-      context ??= createContext({});
-      context.run = () => contract(input);
-      try {
-        const options = { timeout: Math.max(1, Math.ceil(leftMs())) };
-        return CALL.runInContext(context, options) as ReturnType<typeof contract>;
-      } catch (error) {
-        const { code } = error as NodeJS.ErrnoException;
-        throw code === "ERR_SCRIPT_EXECUTION_TIMEOUT" ? timeout() : error;
-      } finally {
-        delete context.run;
-      }
+      const isLimited = stopwatch.limitMs < Infinity && isLong(address, input.data);
+      return isLimited ? interruptible(() => contract(input), stopwatch) : contract(input);
     });
+  }
+}
+
+/**
+ * The script timeout goes by the wall clock, so it also strikes if the process was paused or had to share its core. In that
+ * case the stopwatch has time left. The attempt then does not count, and `run` starts again with twice the timeout.
+ */
+function interruptible<T>(run: () => T, stopwatch: Stopwatch): T {
+  const spentMs = stopwatch.read();
+  // Add a quarter, because even on an idle machine the processor time stays a little behind the wall clock.
+  for (let timeout = Math.max(1, Math.ceil(1.25 * (stopwatch.limitMs - spentMs))); ; timeout *= 2) {
+    context ??= createContext({});
+    context.run = run;
+    try {
+      // The cast is safe because the script returns the result of `run`.
+      return CALL.runInContext(context, { timeout }) as T;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    } finally {
+      delete context.run;
+      stopwatch.throwIfLate();
+    }
+    stopwatch.set(spentMs);
   }
 }
 

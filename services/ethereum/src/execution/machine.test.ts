@@ -8,8 +8,9 @@ import { PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
 
 import { MemoryStore } from "../storage/store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
-import { ExecutionTimeout, Machine, type MachineOptions } from "./machine.ts";
+import { Machine, type MachineOptions } from "./machine.ts";
 import { Rules } from "./rules.ts";
+import { ExecutionTimeout } from "./stopwatch.ts";
 
 const rules = new Rules({ chainId: 7, hardfork: "osaka" });
 const to = createAddressFromString(`0x${"11".repeat(20)}`);
@@ -32,11 +33,48 @@ test("calls without a loop are aborted at the time limit, too", async () => {
 test("expensive instructions are aborted at the time limit, although they make few jumps or none", async (t) => {
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 20));
+  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * nowMs, system: 0 }));
   const hashing = "6110005f2050"; // Hashes 4 KiB of memory.
   for (const code of [`5b${hashing}5f56`, hashing.repeat(100)]) {
     const work = (vm: VM) => vm.evm.runCode({ code: hexToBytes(`0x${code}`), gasLimit: 100_000n });
     await assert.rejects(create({ limitMs: 10 }).run(base, work), ExecutionTimeout);
   }
+});
+
+test("time in which the process is paused counts neither in a loop nor inside a precompiled contract", async (t) => {
+  // The wall clock runs on, but the process gets no processor time.
+  t.mock.method(process, "cpuUsage", () => ({ user: 0, system: 0 }));
+  const rounds = Buffer.alloc(213);
+  rounds.writeUInt32BE(50_000);
+  const calls = [
+    { data: hexToBytes("0x5b5f56") },
+    { to: createAddressFromString(`0x${"9".padStart(40, "0")}`), data: rounds },
+  ];
+  const machine = create({});
+  const used = [];
+  for (const call of calls) {
+    const work = (vm: VM) => machine.within(1, () => vm.evm.runCall({ ...call, gasLimit: 1_000_000n }));
+    used.push((await machine.run(base, work)).execResult.executionGasUsed);
+  }
+  assert.deepEqual(used, [1_000_000n, 50_000n]);
+});
+
+test("other work that the thread does while an execution waits for the disk or has yielded does not count", async (t) => {
+  const nodes = new TrieNodes(new MemoryStore());
+  const stateRoot = await create({ nodes }).run(base, async ({ stateManager }) => {
+    await stateManager.putCode(to, hexToBytes("0x5f545b600256"));
+    await stateManager.putStorage(to, new Uint8Array(32), Uint8Array.of(1));
+    return stateManager.getStateRoot();
+  });
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 20));
+  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * nowMs, system: 0 }));
+  const pause = () => Promise.resolve().then(() => (nowMs += 60_000));
+  const get = nodes.get.bind(nodes);
+  t.mock.method(nodes, "get", (key: string) => pause().then(() => get(key)));
+  const work = (vm: VM) => vm.evm.runCall({ to, gasLimit: 100_000n });
+  const { execResult } = await create({ nodes, pause, limitMs: 10_000 }).run({ ...base, stateRoot }, work);
+  assert.equal(execResult.executionGasUsed, 100_000n);
 });
 
 test("a signal ends a loop, and the machine runs further work", async () => {

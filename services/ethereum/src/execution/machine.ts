@@ -2,7 +2,7 @@
  * An Ethereum virtual machine that can run on the state after any block.
  *
  * - It runs one piece of work at a time. Changes last only if the work computes a new state root.
- * - A long execution yields to the event loop, and can be given a time limit. Progress is counted at jump destinations
+ * - A long execution yields to the event loop, and can be given a time limit. The clock is checked at jump destinations
  *   and calls, because every loop passes through one of them, and after each instruction that may be slow.
  * - After an error the library may have stopped halfway, so the underlying VM is replaced.
  */
@@ -20,6 +20,7 @@ import { speedUpCurves } from "./curves.ts";
 import { instructionRuns } from "./instruction-runs.ts";
 import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
+import { Stopwatch } from "./stopwatch.ts";
 import type { Hex } from "./transactions.ts";
 import { WorldState } from "./world-state.ts";
 
@@ -29,8 +30,7 @@ export interface MachineOptions {
   /** Returns the hash of a block's ancestor at the given height. A block counts as its own ancestor. */
   readonly ancestorOf: (descendant: Hex, number: number) => Promise<Hex | undefined>;
   /**
-   * Time limit for one call of `run`, not counting the time for which it is paused. It also interrupts precompiled
-   * contracts. Default: unlimited.
+   * The most processor time for one call of `run`. The limit also interrupts precompiled contracts. Default: unlimited.
    */
   readonly limitMs?: number;
   /**
@@ -49,25 +49,10 @@ export interface Base {
   readonly rules?: Common;
 }
 
-/** Thrown when an execution exceeds its time limit. */
-export class ExecutionTimeout extends Error {
-  override readonly name = "ExecutionTimeout";
-}
-
-/**
- * Execution yields to the event loop after this many units of work, or about 5 ms. One unit is one iteration of a loop
- * in the contract.
- */
-const UNITS = 20_000;
 /** If execution has not yielded to the event loop for this long, it yields when the clock is next read. */
 const SLICE_MS = 10;
 /** The clock is read at each contract call, and whenever a call has used this much more gas. */
 const CLOCK_GAS = 20_000;
-/**
- * One contract call counts as this many units of work, because it costs about as much as this many iterations of an
- * empty loop.
- */
-const CALL_UNITS = 50;
 
 interface Running {
   readonly vm: VM;
@@ -79,24 +64,21 @@ export class Machine {
   private readonly turns = new OneAtATime();
   private running: Running | undefined;
   private head: Hex = "0x";
-  private units = 0;
   /** The gas that the running call had left when the clock was last read. */
   private gasAtClock = 0;
-  private work = new Stopwatch();
-  private isLate = false;
-  /** The time limit of the current run, which {@link within} can lower for a while. */
-  private limitMs: number;
+  /** When the execution last got the thread back from the event loop, by `performance.now()`. */
+  private resumedMs = 0;
+  private readonly stopwatch = new Stopwatch();
   private signal: AbortSignal | undefined;
 
   constructor(options: MachineOptions) {
     this.options = options;
-    this.limitMs = options.limitMs ?? Infinity;
   }
 
   /**
    * Runs `work` on the state of `base`. To keep its changes, `work` asks the state manager for the new state root, which
    * stores them as trie nodes. Any other changes are discarded.
-   * @param signal - Aborts the work with its reason, at the next loop pass or call.
+   * @param signal - Aborts the work with its reason, when the clock is next read.
    */
   run<T>(base: Base, work: (vm: VM) => Promise<T>, signal?: AbortSignal): Promise<T> {
     return this.turns.run(async () => {
@@ -116,13 +98,13 @@ export class Machine {
    * @throws ExecutionTimeout if `work` needs more processor time than `ms`.
    */
   async within<T>(ms: number, work: () => Promise<T>): Promise<T> {
-    const { limitMs } = this;
-    this.limitMs = Math.min(limitMs, this.work.spentMs + this.work.sliceMs + ms);
+    const { stopwatch } = this;
+    const { limitMs } = stopwatch;
+    stopwatch.limitMs = Math.min(limitMs, stopwatch.read() + ms);
     try {
       return await work();
     } finally {
-      this.limitMs = limitMs;
-      this.isLate = false;
+      stopwatch.limitMs = limitMs;
     }
   }
 
@@ -132,8 +114,9 @@ export class Machine {
     await vm.stateManager.setStateRoot(stateRoot);
     precompiles.restore();
     this.head = hash;
-    this.work = new Stopwatch();
-    this.isLate = false;
+    this.resumedMs = performance.now();
+    this.stopwatch.limitMs = this.options.limitMs ?? Infinity;
+    this.stopwatch.set(0);
     return vm;
   }
 
@@ -146,20 +129,15 @@ export class Machine {
     });
     const vm = await createVM({
       common,
-      stateManager: new WorldState(nodes),
+      // While the execution waits for the disk, the thread serves other clients, whose work must not count against it.
+      stateManager: new WorldState(nodes, (read) => this.stopwatch.without(read)),
       blockchain: this.blockchain(),
       evmOpts: { customOpcodes },
     });
-    vm.evm.events?.on("beforeMessage", (_message, resolve) => {
-      // Yield now if too much time has passed. Precompiled contracts can run for long without adding to the count of
-      // work done.
-      const units = this.work.sliceMs > SLICE_MS ? UNITS : CALL_UNITS;
-      void Promise.resolve(this.count(units)).then(resolve);
-    });
+    vm.evm.events?.on("beforeMessage", (_message, resolve) => void Promise.resolve(this.checkClock()).then(resolve));
     if (this.options.onMessage !== undefined) vm.evm.events?.on("beforeMessage", this.options.onMessage);
-    const leftMs = (): number => this.limitMs - this.work.spentMs - this.work.sliceMs;
     speedUpCurves(vm);
-    interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
+    interruptPrecompiles(vm, this.stopwatch);
     return { vm, precompiles: new Precompiles(vm) };
   }
 
@@ -173,60 +151,22 @@ export class Machine {
     return blockchain;
   }
 
-  /** One pass of a loop can take any time, so the count of passes alone would not enforce the time limit. */
   private onProgress(gasLeft: number): Promise<void> | undefined {
-    if (Math.abs(gasLeft - this.gasAtClock) < CLOCK_GAS) return this.count(1);
+    if (Math.abs(gasLeft - this.gasAtClock) < CLOCK_GAS) return undefined;
     this.gasAtClock = gasLeft;
-    return this.count(this.work.sliceMs > SLICE_MS ? UNITS : 1);
+    return this.checkClock();
   }
 
   /**
-   * Counts units of work, and pauses when enough have been done. It throws synchronously instead of rejecting, because
-   * the library's event handling does not deal with rejections.
+   * Pauses the execution if it has had the thread for a whole slice. This method throws synchronously instead of
+   * rejecting, because the library's event handling does not deal with rejections.
    * @throws ExecutionTimeout, or the abort signal's reason.
    */
-  private count(units: number): Promise<void> | undefined {
-    if (this.isLate) throw new ExecutionTimeout("execution aborted");
+  private checkClock(): Promise<void> | undefined {
     this.signal?.throwIfAborted();
-    this.units += units;
-    if (this.units < UNITS) return undefined;
-    this.units = 0;
-    return this.pause();
-  }
-
-  private async pause(): Promise<void> {
+    if (performance.now() - this.resumedMs < SLICE_MS) return undefined;
+    this.stopwatch.throwIfLate();
     const { pause = otherEvents } = this.options;
-    this.work.stop();
-    await pause();
-    this.work.start();
-    this.isLate = this.work.spentMs > this.limitMs;
-  }
-}
-
-/**
- * Measures the CPU time of an execution, so that calls do not time out just because the machine is busy. The CPU time
- * is measured for the whole process, so other threads, such as a miner, can inflate it. Each measurement is therefore
- * capped at the elapsed wall-clock time. The time until the first pause is counted by the wall clock alone, because
- * most calls never pause, and reading the CPU time takes a system call.
- */
-class Stopwatch {
-  spentMs = 0;
-  private sinceMs = performance.now();
-  private usage: NodeJS.CpuUsage | undefined;
-
-  /** The wall-clock time since the last pause. */
-  get sliceMs(): number {
-    return performance.now() - this.sinceMs;
-  }
-
-  start(): void {
-    this.sinceMs = performance.now();
-    this.usage = process.cpuUsage();
-  }
-
-  stop(): void {
-    const used = this.usage && process.cpuUsage(this.usage);
-    const cpuMs = used === undefined ? Infinity : (used.user + used.system) / 1000;
-    this.spentMs += Math.min(this.sliceMs, cpuMs);
+    return this.stopwatch.without(pause()).then(() => void (this.resumedMs = performance.now()));
   }
 }

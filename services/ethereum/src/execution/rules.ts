@@ -6,7 +6,7 @@
  * blocks and transactions share one object that answers from precomputed sets.
  */
 
-import { paramsBlock } from "@ethereumjs/block";
+import { type BlockHeader, paramsBlock } from "@ethereumjs/block";
 import {
   type ChainConfig,
   Common,
@@ -21,7 +21,7 @@ import { paramsTx } from "@ethereumjs/tx";
 import { MAX_UINT64 } from "@ethereumjs/util";
 import { paramsVM } from "@ethereumjs/vm";
 
-import type { ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
+import type { ChainTransition, ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
 import { blobProofs } from "./blob-proofs.ts";
 import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
@@ -38,6 +38,7 @@ export class Rules extends Common {
   /** The rules of the hardfork that follows this one, if one is scheduled. */
   readonly next: Rules | undefined;
   private readonly previous: Rules | undefined;
+  private readonly transitions: readonly ChainTransition[];
   private readonly isComplete: boolean = false;
   // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
   // `super`.
@@ -52,6 +53,7 @@ export class Rules extends Common {
     const { chainId, hardfork, osakaTime, codeSizeLimit, transactionGasLimit } = parameters;
     super({ chain: chainOf(chainId, hardfork, osakaTime), hardfork, customCrypto });
     this.previous = previous;
+    this.transitions = parameters.transitions ?? [];
     this.activationTime = previous === undefined ? 0 : osakaTime!;
     const isLast = osakaTime === undefined || hardfork === "osaka";
     this.next = isLast ? undefined : new Rules({ ...parameters, hardfork: "osaka" }, this);
@@ -77,6 +79,12 @@ export class Rules extends Common {
   at(timestamp: number | bigint): Rules {
     if (timestamp < this.activationTime) return this.previous!.at(timestamp);
     return this.next !== undefined && timestamp >= this.next.activationTime ? this.next.at(timestamp) : this;
+  }
+
+  /** Returns the gas limit of the block after `parent`. It is the parent's, unless a transition changes it. */
+  gasLimitAfter(parent: BlockHeader): bigint {
+    const next = Number(parent.number) + 1;
+    return BigInt(this.transitions.find(({ block }) => block === next)?.gasLimit ?? parent.gasLimit);
   }
 
   override copy(): this {

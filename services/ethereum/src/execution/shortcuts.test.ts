@@ -9,7 +9,7 @@ import type { VM } from "@ethereumjs/vm";
 
 import { MemoryStore } from "../storage/store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
-import { estimateGas } from "./estimate.ts";
+import { estimateGas, measure } from "./estimate.ts";
 import { Machine } from "./machine.ts";
 import { type Message, runMessage, transactionOf } from "./message.ts";
 import { runForOutput } from "./plain-call.ts";
@@ -36,35 +36,47 @@ function withContract<T>(code: Hex, work: (vm: VM) => Promise<T>): Promise<T> {
 
 async function estimated(code: Hex, message: Message) {
   let executions = 0;
-  const attempt = (gas: bigint) => {
-    executions++;
-    return withContract(code, (vm) => runMessage(vm, message, { block, gas, rules }));
-  };
-  const found = await estimateGas(attempt, transactionOf(message, MAXIMUM, rules), MAXIMUM);
-  assert.equal(found.type, "gas");
-  const needed = executions;
+  const run = (vm: VM, gas: bigint) => (executions++, runMessage(vm, message, { block, gas, rules }));
   const succeeds = (gas: bigint) => {
-    return attempt(gas).then(
+    return withContract(code, (vm) => run(vm, gas)).then(
       ({ execResult }) => execResult.exceptionError === undefined,
       () => false,
     );
   };
-  return { executions: needed, isEnough: await succeeds(found.gas), isLowest: !(await succeeds(found.gas - 1n)) };
+  const measured = await withContract(code, (vm) => measure(vm, () => run(vm, MAXIMUM)));
+  const gas = await estimateGas(transactionOf(message, MAXIMUM, rules), measured, succeeds);
+  return { executions, isEnough: await succeeds(gas), canSpare: (spared: bigint) => succeeds(gas - spared), gas };
 }
 
-test("one execution gives the exact gas limit of a transaction that calls no other contract", async () => {
+test("two executions give the exact gas limit of a transaction that calls no other contract", async () => {
   const cases: readonly (readonly [string, Hex, Partial<Message>?])[] = [
     ["a transfer", "0x"],
     ["calldata above its floor price", "0x5f", { data: new Uint8Array(500).fill(1) }],
     ["a new slot", "0x6001600155"],
     ["a refund", "0x5f5f55"],
-    ["a cheap SSTORE at the end", "0x60025f5560035f55"],
     ["a deployment", "0x", { to: undefined, data: hexToBytes("0x60ff5ff3") }],
     ["a precompiled contract", "0x", { to: createAddressFromBigInt(2n) }],
   ];
   for (const [name, code, fields] of cases) {
-    const expected = { executions: 1, isEnough: true, isLowest: true };
-    assert.deepEqual(await estimated(code, { from, to, ...fields }), expected, name);
+    const { executions, isEnough, canSpare } = await estimated(code, { from, to, ...fields });
+    assert.deepEqual([executions <= 2, isEnough, await canSpare(1n)], [true, true, false], name);
+  }
+});
+
+test("a cheap SSTORE at the end needs no search", async () => {
+  const { executions, isEnough, canSpare } = await estimated("0x60025f5560035f55", { from, to });
+  assert.deepEqual([executions, isEnough, await canSpare(200n)], [3, true, false]);
+});
+
+test("two executions give a close estimate at any depth of calls, with or without ether", async () => {
+  // The contract calls itself with one byte less of calldata, and fails if that call does. The last call writes slots.
+  const code = "0x36156018575f5f600136035f34305af1601657fefefe5b005b600160015560016002556002600255";
+  for (const depth of [1, 2, 3, 10, 60]) {
+    for (const value of [0n, 1n]) {
+      const message = { from, to, value, data: new Uint8Array(depth) };
+      const { executions, isEnough, canSpare, gas } = await estimated(code, message);
+      assert.deepEqual([executions, isEnough, await canSpare(gas / 100n)], [2, true, false], `${depth} ${value}`);
+    }
   }
 });
 

@@ -87,6 +87,7 @@ export class WorldState implements StateManagerInterface {
   };
   private readonly originals = new Map<Slot, Uint8Array>();
   private readonly nodes: TrieNodes;
+  private readonly awaitRead: <T>(read: Promise<T>) => Promise<T>;
   /** The state root without the writes in `journal`. */
   private root: Uint8Array = KECCAK256_RLP;
   private readonly entries = new Map<string, Entry>();
@@ -104,7 +105,9 @@ export class WorldState implements StateManagerInterface {
   /** The length of `journal` at each open checkpoint. */
   private readonly checkpoints: number[] = [];
 
-  constructor(nodes: TrieNodes) {
+  /** @param awaitRead - Wraps each read that may have to wait for the disk. */
+  constructor(nodes: TrieNodes, awaitRead: WorldState["awaitRead"] = (read) => read) {
+    this.awaitRead = awaitRead;
     this.nodes = nodes;
   }
 
@@ -153,7 +156,7 @@ export class WorldState implements StateManagerInterface {
     const key = textOf(current.codeHash);
     const known = this.codes.get(key);
     if (known !== undefined) return known;
-    const code = await this.nodes.get(codeKeyOf(current));
+    const code = await this.awaitRead(this.nodes.get(codeKeyOf(current)));
     invariant(code !== undefined, "the code of a contract is stored");
     this.codes.set(key, code);
     return code;
@@ -247,7 +250,7 @@ export class WorldState implements StateManagerInterface {
   private async entryOf(address: Address): Promise<Entry> {
     const known = this.cached(address);
     if (known !== undefined) return known;
-    const bytes = await valueAt(this.nodes, this.root, address.bytes);
+    const bytes = await this.awaitRead(valueAt(this.nodes, this.root, address.bytes));
     const fields = bytes && fieldsOf(createAccountFromRLP(bytes));
     // A tracer may have loaded the same account in the meantime, and there must be only one entry for it.
     const entry = this.cached(address) ?? { key: address.bytes, current: fields, stored: fields };
@@ -263,7 +266,7 @@ export class WorldState implements StateManagerInterface {
     const name = textOf(key);
     const known = slots.get(name);
     if (known !== undefined) return known;
-    const bytes = await valueAt(this.nodes, root, key);
+    const bytes = await this.awaitRead(valueAt(this.nodes, root, key));
     // The cast is safe because a storage trie holds only encoded byte strings.
     const value = bytes === undefined ? NOTHING : (RLP.decode(bytes) as Uint8Array);
     const slot = slots.get(name) ?? { key, current: value, stored: value };

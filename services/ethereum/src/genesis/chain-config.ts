@@ -1,6 +1,6 @@
 /** Reads the `config` object of a genesis file: the chain's id, its hardfork, its limits and its consensus protocol. */
 
-import { type BlockTiming, type ChainTransition, LATEST_TIME, RANGES } from "./parameters.ts";
+import { type BlockTiming, type ChainTransition, LATEST_TIME, NETWORK_GAS, RANGES } from "./parameters.ts";
 import type { Section } from "./section.ts";
 
 export interface ChainConfig {
@@ -112,21 +112,23 @@ function readTransitions(section: Section | undefined): readonly ChainTransition
     const block = entry.number("block", 1, Number.MAX_SAFE_INTEGER);
     if (block !== undefined && block <= last) entry.refuse("block", "must be higher than that of the entry before");
     last = block ?? last;
-    const { blockPeriodSeconds, emptyBlockPeriodSeconds } = readPeriods(entry);
+    const timing = readTiming(entry);
+    const gasLimit = entry.number("gaslimit", RANGES.gas[0], Number(NETWORK_GAS));
     const validators = entry.addresses("validators");
     const restart = entry.name("restart");
     entry.end();
-    return { block: last, blockPeriodSeconds, emptyBlockPeriodSeconds, validators, restart };
+    return { block: last, ...timing, gasLimit, validators, restart };
   });
 }
 
-/** Reads the block periods. As in Besu, an empty block period of 0 means that empty blocks come as often as others. */
-function readPeriods(section: Section): Pick<ChainTransition, "blockPeriodSeconds" | "emptyBlockPeriodSeconds"> {
+/** Reads the periods and the timeout. As in Besu, an empty block period of 0 means that empty blocks come as often as others. */
+function readTiming(section: Section): BlockTiming {
   const [, longest] = RANGES.seconds;
   return {
     blockPeriodSeconds: section.number("blockperiodseconds", ...RANGES.seconds),
     emptyBlockPeriodSeconds:
       section.number("emptyblockperiodseconds", 0, longest) ?? section.number("xemptyblockperiodseconds", 0, longest),
+    requestTimeoutSeconds: section.number("requesttimeoutseconds", ...RANGES.seconds),
   };
 }
 
@@ -169,11 +171,11 @@ function readBft(section: Section): BlockTiming {
   for (const key of ["ceil2Nby3Block", "testQBFTBlock"]) section.only(key, 0, "the protocol never changes");
   section.never("miningbeneficiary", "a block's tips go to its proposer");
   section.never("validatorcontractaddress", "validators are chosen with quorate chain vote");
-  const { blockPeriodSeconds, emptyBlockPeriodSeconds: empty } = readPeriods(section);
+  const { blockPeriodSeconds, emptyBlockPeriodSeconds: empty, requestTimeoutSeconds } = readTiming(section);
   return {
     blockPeriodSeconds,
     emptyBlockPeriodSeconds: empty === 0 ? (blockPeriodSeconds ?? 1) : empty,
-    requestTimeoutSeconds: section.number("requesttimeoutseconds", ...RANGES.seconds),
+    requestTimeoutSeconds,
     epochBlocks: readEpoch(section),
   };
 }

@@ -94,6 +94,7 @@ test("a key that cannot be honoured is refused by its name", () => {
     [{ config: { transitions: { qbft: [{ block: 5 }, { block: 5 }] } } }, /qbft\[1\]\.block must be higher/],
     [{ config: { transitions: { qbft: [{ block: 5, validators: [] }] } } }, /must list one or more/],
     [{ config: { transitions: { qbft: [{ block: 5, blockreward: 1 }] } } }, /blockreward is not supported/],
+    [{ config: { transitions: { qbft: [{ block: 5, gaslimit: 1 }] } } }, /gaslimit is 1, but must be from 21000/],
     [{ config: { transitions: { clique: [] } } }, /transitions\.clique is not supported/],
     [{ config: { bpo1Time: 0, isQuorum: true } }, /config\.bpo1Time is not .*config\.isQuorum is not/],
     [{ config: { ethash: {} } }, /config\.ethash .*proof-of-work/],
@@ -167,7 +168,7 @@ test("a consortium can add transitions and a later hardfork to its file without 
   const config = { pragueTime: 0, qbft: { blockperiodseconds: 5 } };
   const qbft = [
     { block: 10, blockperiodseconds: 2 },
-    { block: 20, xemptyblockperiodseconds: 60, restart: "2027-03-01" },
+    { block: 20, xemptyblockperiodseconds: 60, restart: "2027-03-01", gaslimit: "0x100000", requesttimeoutseconds: 9 },
     { block: 30, validators: [VALIDATORS[1], VALIDATORS[0]] },
   ];
   const later = { config: { ...config, osakaTime: 2_000_000_000, transitions: { qbft } } };
@@ -176,16 +177,12 @@ test("a consortium can add transitions and a later hardfork to its file without 
   assert.deepEqual(fixedSettings(given(later, flags), 1), fixed);
   const { rules, transitions } = planOf(later, flags);
   assert.deepEqual([rules.hardfork, rules.osakaTime], ["prague", 2_000_000_000]);
+  const unchanged = { validators: undefined, restart: undefined, gasLimit: undefined, blockPeriodSeconds: 2 };
+  const slower = { ...unchanged, emptyBlockPeriodSeconds: 60, requestTimeoutSeconds: 9 };
   assert.deepEqual(transitions, [
-    { block: 10, validators: undefined, restart: undefined, blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 2 },
-    { block: 20, validators: undefined, restart: "2027-03-01", blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 60 },
-    {
-      block: 30,
-      validators: VALIDATORS.slice(0, 2),
-      restart: undefined,
-      blockPeriodSeconds: 2,
-      emptyBlockPeriodSeconds: 60,
-    },
+    { ...unchanged, block: 10, emptyBlockPeriodSeconds: 2, requestTimeoutSeconds: undefined },
+    { ...slower, block: 20, restart: "2027-03-01", gasLimit: 0x100000 },
+    { ...slower, block: 30, validators: VALIDATORS.slice(0, 2) },
   ]);
   const staked = (entries: readonly object[]) => {
     return planOf({ config: { transitions: { qbft: entries } } }, { ...flags, chain: "proof-of-stake" });

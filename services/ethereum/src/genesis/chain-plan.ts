@@ -26,7 +26,7 @@ export interface ChainPlan {
   readonly validators: readonly string[];
   readonly rules: ExecutionParameters;
   readonly timing: BlockTiming;
-  /** The chain's later changes. Each has the periods that apply from its block on, changed or not. */
+  /** The chain's later changes. Each has the periods and the timeout that apply from its block on, changed or not. */
   readonly transitions: readonly ChainTransition[];
   /** The parts of block 0 that differ from the defaults. */
   readonly genesis: GenesisFile["genesis"];
@@ -176,14 +176,15 @@ function timingOf(given: EthereumSettings, { timing }: GenesisFile, isDevelopmen
   };
 }
 
-/** Gives each transition both periods. Empty blocks that had the same period as the others keep following it. */
+/** Gives each transition both periods and the timeout. Empty blocks that had the same period as the others keep following it. */
 function completed(transitions: readonly ChainTransition[], first: BlockTiming): readonly ChainTransition[] {
-  let { blockPeriodSeconds: period = 1, emptyBlockPeriodSeconds: empty } = first;
+  let { blockPeriodSeconds: period = 1, emptyBlockPeriodSeconds: empty, requestTimeoutSeconds } = first;
   return transitions.map(({ blockPeriodSeconds = period, emptyBlockPeriodSeconds, ...rest }) => {
     const wanted = emptyBlockPeriodSeconds ?? (empty === period ? 0 : empty);
     period = blockPeriodSeconds;
     empty = wanted === 0 ? period : wanted;
-    return { ...rest, blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty };
+    requestTimeoutSeconds = rest.requestTimeoutSeconds ?? requestTimeoutSeconds;
+    return { ...rest, blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty, requestTimeoutSeconds };
   });
 }
 

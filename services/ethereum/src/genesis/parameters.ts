@@ -13,15 +13,16 @@ export interface BlockTiming {
   readonly blockPeriodSeconds?: number | undefined;
   /** The time between two blocks while no transaction is waiting. */
   readonly emptyBlockPeriodSeconds?: number | undefined;
-  /** How long validators wait for a block's first proposal before they turn to the next proposer. */
+  /** How long validators wait for a block's first proposal before they turn to the next proposer. It is also a transaction's time limit. */
   readonly requestTimeoutSeconds?: number | undefined;
   /** Votes on validators that have not reached a majority are discarded every so many blocks. */
   readonly epochBlocks?: number | undefined;
 }
 
 /** A change of a `bft` or proof-of-stake chain from a given block on. It is an entry of `config.transitions` in Besu's genesis files. */
-export interface ChainTransition extends Pick<BlockTiming, "blockPeriodSeconds" | "emptyBlockPeriodSeconds"> {
+export interface ChainTransition extends Omit<BlockTiming, "epochBlocks"> {
   readonly block: number;
+  readonly gasLimit?: number | undefined;
   /** The validators from that block on, sorted. */
   readonly validators?: readonly string[] | undefined;
   /** The name of a restart from a backup that ends with the block before. */
@@ -43,6 +44,8 @@ export interface ExecutionParameters {
   readonly transactionGasLimit?: number | undefined;
   /** The most gas that a block's transactions may use, even if its header has a higher limit. Default: no such bound. */
   readonly usableGas?: bigint | undefined;
+  /** The chain's later changes, of which execution needs the gas limits. */
+  readonly transitions?: readonly ChainTransition[] | undefined;
 }
 
 /**

@@ -38,9 +38,9 @@ export interface Hello {
 export const REFUSALS = {
   chain: "it is on a different chain: compare --chain, --validators, --genesis-file and the other chain parameters",
   self: "it is this node",
-  key: "it does not have the validator key that --peers names for it",
+  key: "it does not have the key that --peers names for it",
   proof: "the proof of the validator key is invalid, as it is behind a proxy that ends TLS",
-  followers: "it runs without --accept-followers, and this node is neither a validator there nor in its --peers",
+  followers: "it accepts only validators and the keys in its --peers: use a node with --accept-followers",
   certificate: "it runs with --client-cert-auth, and does not trust the certificate in this node's --cert-file",
 } as const;
 

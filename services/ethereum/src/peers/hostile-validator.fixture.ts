@@ -27,9 +27,11 @@ import { type Attack, ATTACKS } from "./attacks.fixture.ts";
 import { parsePeers } from "./listed-peer.ts";
 import { PeerLinks } from "./peer-links.ts";
 
-/** Apart from `attack`, the fields have the meaning of the node's settings with the same names. */
+/** Apart from `attack` and `follower`, the fields have the meaning of the node's settings with the same names. */
 export interface Hostility {
   readonly attack: keyof typeof ATTACKS;
+  /** The `host:port` of a follower that accepts anybody. The strangers attack it, and also keep knocking at the validators. */
+  readonly follower: string;
   readonly dataDir: string;
   readonly validators: string;
   readonly peers: string;
@@ -121,9 +123,9 @@ async function startStranger(chain: string): Promise<PeerLinks> {
     signer: undefined,
     tls: undefined,
     warnings: new PeerWarnings(() => {}),
-    listed: listed.map(({ address }) => ({ address, key: undefined })),
+    listed: [...listed, { address: given.follower }].map(({ address }) => ({ address, key: undefined })),
     acceptsFollowers: false,
-    onMessage: () => 0,
+    onMessage: () => {},
     onUnreachable: () => {},
     onError: rethrow,
   });
@@ -139,7 +141,7 @@ function framed(bytes: Uint8Array): Buffer {
 
 /** Writes to the sockets directly, because the links' own limits would slow the attacker down. */
 function flood(chain: NetworkNode, senders: readonly PeerLinks[], packetsOf: NonNullable<Attack["flood"]>): void {
-  const targets = senders.flatMap((links) => listed.map(({ address }) => ({ links, address, sent: 0 })));
+  const targets = senders.flatMap((links) => links.listed.map(({ address }) => ({ links, address, sent: 0 })));
   let [height, frames]: [number, readonly Buffer[]] = [-1, []];
   setInterval(() => {
     const head = chain.engine.tree.head.block;

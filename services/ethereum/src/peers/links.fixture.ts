@@ -42,7 +42,7 @@ export async function startLinks(
     warnings: new PeerWarnings(() => {}),
     listed: [],
     acceptsFollowers: false,
-    onMessage: (from, bytes) => (received.push({ ...from, text: Buffer.from(bytes).toString() }), 0),
+    onMessage: (from, bytes) => received.push({ ...from, text: Buffer.from(bytes).toString() }),
     onUnreachable: (address) => unreachable.push(address),
     onError: (error) => assert.fail(String(error)),
     ...options,

@@ -4,7 +4,7 @@
 export interface ListedPeer {
   /** The `host:port` of its `ethereum-peer` port. */
   readonly address: string;
-  /** The Ethereum address of the validator key that it must prove. If undefined, both sides stay anonymous. */
+  /** The Ethereum address of the validator's or follower's key that it must prove. If undefined, both sides stay anonymous. */
   readonly key: string | undefined;
 }
 

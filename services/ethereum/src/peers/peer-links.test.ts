@@ -4,13 +4,12 @@ import net from "node:net";
 import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
-import { encode, MalformedInput } from "@quorate/kernel";
+import { encode } from "@quorate/kernel";
 import { parseAddress, RenewableTls } from "@quorate/net";
 import { RevocationLists } from "@quorate/net/revocation-lists";
 import { Authority, localCredentials } from "@quorate/testkit/authority";
 import { until } from "@quorate/testkit/wait";
 
-import { Budget } from "./budget.ts";
 import { HELLO, REFUSALS } from "./handshake.ts";
 import { A, B, C, CHAIN, isLinked, type Linked, OUTSIDER, problemOf, senderOf, startLinks } from "./links.fixture.ts";
 import { validatorName } from "./peer-links.ts";
@@ -160,10 +159,13 @@ test("strangers from one machine displace only each other", async (t) => {
 
 test("a validator is heard while strangers have used up their budget", async (t) => {
   const heard: string[] = [];
-  const a = await startLinks(t, A, {
+  const a: Linked = await startLinks(t, A, {
     acceptsFollowers: true,
     // A stranger's message counts as an hour of work.
-    onMessage: ({ validator = "stranger" }) => (heard.push(validator), validator === "stranger" ? 3_600_000 : 0),
+    onMessage: ({ validator = "stranger" }) => {
+      heard.push(validator);
+      if (validator === "stranger") a.links["strangers"].charge(3_600_000);
+    },
   });
   const b = await startLinks(t, B, { listed: [a] });
   const message = framed(Buffer.from("flood"));
@@ -172,19 +174,6 @@ test("a validator is heard while strangers have used up their budget", async (t)
   b.send(a.address, "vote");
   await until("the validator is heard", () => heard.includes(B.address));
   assert.deepEqual(heard, ["stranger", B.address]);
-});
-
-test("a malformed message costs a validator many times its size, and costs the other strangers nothing more", async (t) => {
-  const { mock } = t.mock.method(Budget.prototype, "chargeBytes");
-  let refused = 0;
-  const onMessage = (): never => {
-    throw new MalformedInput(`message ${++refused}`);
-  };
-  const a = await startLinks(t, A, { acceptsFollowers: true, onMessage });
-  (await startLinks(t, B, { listed: [a] })).send(a.address, "x".repeat(1000));
-  (await stranger(t, a)).write(framed(new Uint8Array(2000)));
-  await until("both are refused", () => refused === 2);
-  assert.equal(Math.max(...mock.calls.map((call) => call.arguments[0])), 16_000);
 });
 
 test("a message that is too long closes its link before it has arrived", async (t) => {

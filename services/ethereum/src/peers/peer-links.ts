@@ -6,7 +6,7 @@
  *
  * Every other node is a stranger, and is named by its `host:port`. A link to such a node is opened for the first message,
  * and closes when it falls silent. Strangers share a bounded number of links and one {@link Budget}, while each validator has
- * a budget of its own.
+ * a budget of its own. A consortium's validator accepts no strangers, so there only its listed followers use the shared one.
  */
 
 import { MalformedInput, type NodeId } from "@quorate/kernel";
@@ -32,10 +32,12 @@ export interface LinkOptions extends Pick<PeerPortOptions, "chain" | "signer" | 
   /** The number of links that those nodes share. Default: 256. */
   readonly strangersMax?: number;
   /**
-   * Handles a message, and returns an estimate in milliseconds of the work that it has left to be done later.
+   * Handles a message. The time that this takes is charged to the sender's budget.
    * @throws MalformedInput to close the connection.
    */
-  readonly onMessage: (from: Sender, message: Uint8Array) => number;
+  readonly onMessage: (from: Sender, message: Uint8Array) => void;
+  /** Called when a link to a node that has proved a key has opened or closed. */
+  readonly onKeysChanged?: () => void;
   /** Called when a message could not be sent, because the node cannot or may not be dialled. */
   readonly onUnreachable: (address: NodeId) => void;
   /** Called when `onMessage` has failed with another error. */
@@ -51,11 +53,6 @@ const MESSAGE_BYTES = 16 << 20;
 /** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
 const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
 const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
-/**
- * A validator's malformed message counts as this many times its size, so that it cannot send one huge vote after another.
- * Strangers are exempt, because correct followers share their budget.
- */
-const MALFORMED_WEIGHT = 16;
 const STRANGERS_MAX = 256;
 /** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
 const UNSENT_BYTES = 1 << 20;
@@ -75,6 +72,8 @@ export function validatorName(key: string): NodeId {
 export class PeerLinks {
   /** The listed peers, without this node's own entry. */
   readonly listed: readonly ListedPeer[];
+  /** The addresses of the listed peers to which a link is kept open, because both sides have keys. Others are dialled on demand. */
+  readonly kept: readonly NodeId[];
   private readonly options: LinkOptions;
   private readonly port: PeerPort;
   /** The open links, oldest first, each with the number of ticks for which it has been silent. */
@@ -95,6 +94,7 @@ export class PeerLinks {
   constructor(options: LinkOptions) {
     this.options = options;
     this.listed = options.listed.filter(({ key }) => key === undefined || key !== options.signer?.address);
+    this.kept = this.listed.filter(({ key }) => options.signer && key).map(({ address }) => address);
     this.port = new PeerPort({
       ...options,
       refusalOf: (link) => this.refusalOf(link),
@@ -218,7 +218,7 @@ export class PeerLinks {
     connection.socket.once("close", () => this.forget(link));
     this.receiveFrom(link);
     this.closeUnwanted();
-    this.route();
+    this.route(link);
   }
 
   /**
@@ -247,11 +247,10 @@ export class PeerLinks {
       budget,
       onMessage: (message) => {
         try {
-          if (message.length > 0) budget.charge(onMessage(sender, message));
+          if (message.length > 0) onMessage(sender, message);
         } catch (error) {
           if (error instanceof MalformedInput) warnings.warn(link.address, `disconnected: ${error.message}`);
           else onError(error);
-          if (budget !== this.strangers) budget.chargeBytes(MALFORMED_WEIGHT * message.length);
           this.destroy((other) => other === link);
         }
       },
@@ -267,9 +266,7 @@ export class PeerLinks {
       if (signer !== undefined && key !== undefined) connection.send(new Uint8Array());
     }
     this.closeUnwanted();
-    // Only links between two keys are kept. Other peers are dialled when there is a message for them.
-    const kept = signer === undefined ? [] : this.listed.filter(({ key }) => key !== undefined);
-    for (const { address } of kept) if (!this.routes.has(address)) this.dial(address);
+    for (const address of this.kept) if (!this.routes.has(address)) this.dial(address);
   }
 
   /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */
@@ -300,16 +297,17 @@ export class PeerLinks {
   }
 
   private forget(link: Link): void {
-    if (this.links.delete(link)) this.route();
+    if (this.links.delete(link)) this.route(link);
   }
 
   /** For a key, the newest link wins. For an address, a link that this node has dialled wins over one that claims it. */
-  private route(): void {
+  private route(changed: Link): void {
     const routes = new Map<NodeId, Link>();
     for (const link of this.links.keys()) {
       if (link.key !== undefined) routes.set(validatorName(link.key), link);
       if (routes.get(link.address)?.isDialled !== true) routes.set(link.address, link);
     }
     this.routes = routes;
+    if (changed.key !== undefined && !this.isClosed) this.options.onKeysChanged?.();
   }
 }

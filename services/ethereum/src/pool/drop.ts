@@ -3,7 +3,7 @@
 import type { Hex } from "../execution/transactions.ts";
 
 export interface Drop {
-  readonly reason: "replaced" | "unpayable" | "evicted" | "invalid" | "removed";
+  readonly reason: "replaced" | "unpayable" | "evicted" | "invalid" | "slow" | "removed";
   /** A human-readable explanation. */
   readonly message: string;
   /** If the reason is `replaced`, the hash of the transaction that took this one's nonce. */

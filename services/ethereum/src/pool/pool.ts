@@ -83,6 +83,7 @@ const DROPPED_AT_ONCE = 20;
 const CHECKED_AT_ONCE = 100;
 /** How many dropped transactions are remembered, so that clients can look up why they were dropped. */
 const DROPS = 2 * LIMIT;
+const BAN_MS = 60_000;
 /** Besu's message for a sender that is not on the list. */
 const NOT_PERMITTED = "Sender account not authorized to send transactions";
 
@@ -99,6 +100,7 @@ export class TransactionPool {
   private unchecked = this.queues.keys();
   private readonly byHash = new Map<Hex, TypedTransaction>();
   private readonly drops = new BoundedMap<Hex, Drop | undefined>(DROPS);
+  private readonly bannedUntilMs = new BoundedMap<Hex, number>(DROPS);
   private slots = 0;
   /** With free gas, each transaction's place in the line. A lower place is served earlier. */
   private readonly places = new WeakMap<TypedTransaction, bigint>();
@@ -157,6 +159,9 @@ export class TransactionPool {
     const account = await this.currentAccount(sender);
     // Check again, because another call may have added the same transaction during the await.
     if (this.byHash.has(hash)) throw new Rejection("already known");
+    const drop = this.drops.get(hash);
+    if (drop !== undefined && performance.now() < (this.bannedUntilMs.get(hash) ?? 0))
+      throw new Rejection(drop.message);
     const queue = this.queues.get(sender.toString());
     const old = queue?.byNonce.get(tx.nonce);
     checkAccount(tx, account, (queue?.cost ?? 0n) - (old === undefined ? 0n : maximumCost(old)));
@@ -245,6 +250,13 @@ export class TransactionPool {
     }
   }
 
+  /** Drops the transactions that fit into no block under a new gas limit. They would block their senders' later ones. */
+  onGasLimit(limit: bigint): void {
+    for (const tx of this.byHash.values()) {
+      if (tx.gasLimit > limit) this.remove(tx, { reason: "invalid", message: "exceeds block gas limit" });
+    }
+  }
+
   private follow({ removed, added }: HeadChange): void {
     this.lowestRank = LOWEST_RANK;
     for (const { block } of removed) {
@@ -293,6 +305,12 @@ export class TransactionPool {
     const tx = this.byHash.get(hash);
     if (tx !== undefined) this.remove(tx, why);
     return tx !== undefined;
+  }
+
+  /** Drops a transaction, and refuses it for a minute, because a node that is a few blocks behind may still pass it on. */
+  ban(hash: Hex, why: Drop): void {
+    if (!this.drop(hash, why)) this.drops.set(hash, why);
+    this.bannedUntilMs.set(hash, performance.now() + BAN_MS);
   }
 
   /** Tells the pool that an account's nonce has changed without a block. Only development chains do this. */

@@ -5,7 +5,6 @@ import type { ExecResult } from "@ethereumjs/evm";
 import type { RunTxResult, VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import { ExecutionTimeout } from "../execution/machine.ts";
 import {
   blockFor,
   emptyBlock,
@@ -16,6 +15,7 @@ import {
 } from "../execution/message.ts";
 import { applyOverrides } from "../execution/overrides.ts";
 import type { Rules } from "../execution/rules.ts";
+import { ExecutionTimeout } from "../execution/stopwatch.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
 import { refused, reverted } from "./errors.ts";

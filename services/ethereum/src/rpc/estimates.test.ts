@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { BlockExecution } from "../execution/block-execution.ts";
+import { WorldState } from "../execution/world-state.ts";
 import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 
 const CONTRACT = `0x${"11".repeat(20)}`;
@@ -67,4 +68,16 @@ test("an estimate follows the sender's waiting transactions, which are executed 
   assert.equal(error?.code, 3);
   await ask("evm_mine");
   for (const hash of hashes) assert.equal(await statusOf(hash), "0x1");
+});
+
+test("each execution of an estimate has the whole time limit of a call", async (t) => {
+  // The contract reads the size of its code, which seems to take 4 s, and then calls another account.
+  const { ask } = await start(t, "0x303b5f5f5f5f335afa");
+  const now = performance.now.bind(performance);
+  let addedMs = 0;
+  t.mock.method(performance, "now", () => now() + addedMs);
+  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * addedMs, system: 0 }));
+  t.mock.method(WorldState.prototype, "getCodeSize", async () => (addedMs += 4000));
+  await ask("eth_estimateGas", message);
+  assert.equal(addedMs, 8000);
 });

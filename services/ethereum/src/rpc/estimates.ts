@@ -5,12 +5,14 @@
  */
 
 import type { Block } from "@ethereumjs/block";
+import type { TypedTransaction } from "@ethereumjs/tx";
 import type { VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { startOf } from "../chain/executor.ts";
-import { type Attempt, type Estimate, estimateGas } from "../execution/estimate.ts";
+import { estimateGas, measure } from "../execution/estimate.ts";
 import { emptyBlock, type Message, MessageRefused, runMessage, transactionOf } from "../execution/message.ts";
+import type { Rules } from "../execution/rules.ts";
 import { beginBlock } from "../execution/system-contracts.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
@@ -22,24 +24,12 @@ import { refused } from "./errors.ts";
  * @throws RpcError if it fails with any gas limit.
  */
 export async function estimate(client: ExecutionClient, message: Message, context: Context): Promise<bigint> {
-  const searchAt = (place: CallContext) => {
-    return inContext(client, message, place, context, async (vm, block) => {
-      if (place.block !== undefined) await beginBlock(vm, block.header, []);
-      const rules = client.rules.at(place.executed.block.header.timestamp);
-      return search({ rules, onMessage: client.onMessage }, message, vm, block);
-    });
-  };
   const [first, later] = await placesOf(client, message, context[0]);
-  const { found, maximum } = await searchAt(first);
-  if (found.type === "gas") {
-    const other = later && (await searchAt(later)).found;
-    return other?.type === "gas" && other.gas > found.gas ? other.gas : found.gas;
-  }
-  if (found.result.execResult.exceptionError?.error === "out of gas") {
-    throw refused(`gas required exceeds allowance (${maximum})`);
-  }
-  outputOf(found.result.execResult);
-  return maximum;
+  const { gas, execResult } = await estimateAt(client, message, first, context);
+  if (execResult.exceptionError?.error === "out of gas") throw refused(`gas required exceeds allowance (${gas})`);
+  outputOf(execResult);
+  const other = later && (await estimateAt(client, message, later, context));
+  return other !== undefined && other.execResult.exceptionError === undefined && other.gas > gas ? other.gas : gas;
 }
 
 /**
@@ -89,12 +79,37 @@ function nextBlock(client: ExecutionClient): Block {
   return block;
 }
 
-async function search(
-  { rules, onMessage }: Pick<ExecutionClient, "rules" | "onMessage">,
-  message: Message,
-  vm: VM,
-  block: Block,
-): Promise<{ readonly found: Estimate; readonly maximum: bigint }> {
+/** Returns the estimate, and the result with the most gas that is allowed. If that is a failure, `gas` is the allowed gas. */
+async function estimateAt(client: ExecutionClient, message: Message, place: CallContext, context: Context) {
+  const rules = client.rules.at(place.executed.block.header.timestamp);
+  // Each execution is a call with its own time limit, so that whatever `eth_call` can run can also be estimated.
+  const call = <T>(work: (vm: VM, block: Block) => Promise<T>): Promise<T> => {
+    return inContext(client, message, place, context, async (vm, block) => {
+      if (place.block !== undefined) await beginBlock(vm, block.header, []);
+      return work(vm, block);
+    });
+  };
+  const succeeds = async (gas: bigint, onMessage?: ExecutionClient["onMessage"]): Promise<boolean> => {
+    const { execResult } = await call((vm, block) => runMessage(vm, message, { block, gas, rules, onMessage }));
+    return execResult.exceptionError === undefined;
+  };
+  const [tx, measured] = await call(async (vm, block) => {
+    const largest = await withMostGas(message, vm, block, rules);
+    return [
+      largest,
+      await measure(vm, () => runMessage(vm, message, { block, gas: largest.gasLimit, rules })),
+    ] as const;
+  });
+  const { execResult } = measured.result;
+  if (execResult.exceptionError === undefined) return { gas: await estimateGas(tx, measured, succeeds), execResult };
+  // Run a failing call once more to print its `console.log` output. After a failed estimate the client never sends the
+  // transaction, so this is the only chance.
+  if (client.onMessage !== undefined) await succeeds(tx.gasLimit, client.onMessage);
+  return { gas: tx.gasLimit, execResult };
+}
+
+/** Returns the message as a transaction with all the gas that the chain allows and that its sender can pay for. */
+async function withMostGas(message: Message, vm: VM, block: Block, rules: Rules): Promise<TypedTransaction> {
   const { balance = 0n } = (await vm.stateManager.getAccount(message.from)) ?? {};
   // From the Osaka hardfork on, a transaction's gas is capped (EIP-7825).
   const most = rules.isActivatedEIP(7825) ? rules.param("maxTransactionGasLimit") : CALL_GAS;
@@ -104,21 +119,9 @@ async function search(
   const left = balance - (message.value ?? 0n);
   if (price > 0n && left < 0n) throw new MessageRefused("insufficient funds for transfer");
   const maximum = price === 0n ? wanted : lowest(wanted, left / price);
-  const tx = transactionOf(message, cap, rules);
+  const tx = transactionOf(message, maximum, rules);
   if (maximum < tx.getMinimumGasLimit()) {
     throw new MessageRefused(`gas required exceeds allowance (${maximum})`);
   }
-  const attempt: Attempt = async (gas) => {
-    await vm.stateManager.checkpoint();
-    const result = await runMessage(vm, message, { block, gas, rules });
-    await vm.stateManager.revert();
-    return result;
-  };
-  const found = await estimateGas(attempt, tx, maximum);
-  // Run a failing call once more to print its `console.log` output. After a failed estimate the client never sends the
-  // transaction, so this is the only chance.
-  if (found.type !== "gas" && onMessage !== undefined) {
-    await runMessage(vm, message, { block, gas: maximum, rules, onMessage });
-  }
-  return { found, maximum };
+  return tx;
 }

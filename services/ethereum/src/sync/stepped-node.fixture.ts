@@ -72,6 +72,8 @@ export class SteppedNode {
       genesis: genesisHash,
       ask: (request) => this.ask(request),
       mine: () => {},
+      limitMs: () => Infinity,
+      validators: () => [],
       onInvalid: (_hash, reason) => assert.fail(reason),
       onFatal,
     });
