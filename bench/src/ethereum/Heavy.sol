@@ -5,7 +5,7 @@ interface Token {
     function balanceOf(address holder) external view returns (uint256);
 }
 
-/// Work that is slow for its gas. ethereum-slow.bench.ts has the bytecode, by solc 0.8 with the optimizer.
+/// Work that is slow for its gas. ethereum-slow.bench.ts has the bytecode, by solc 0.8.30 with the optimizer.
 contract Heavy {
     uint256 total;
 

@@ -12,17 +12,30 @@ import { Wallet } from "ethers";
 import { HOST, nextPortBase } from "../clusters.ts";
 import { EthereumNode } from "./ethereum-nodes.ts";
 
+interface Member {
+  readonly name: string;
+  /** The node's port base. */
+  readonly base: number;
+  readonly dataDir: string;
+  readonly keyFile: string;
+  /** The Ethereum address of the node's key. */
+  readonly address: string;
+  /** The `host:port` at which other nodes connect, and the node's whole entry in their `--peers`. */
+  readonly peer: string;
+  readonly entry: string;
+}
+
 export class Consortium {
   /** The processes that `stop` ends, beginning with the validators. */
   readonly programs: Program[] = [];
   private readonly command: string;
   private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-consortium-"));
   private readonly portBase = nextPortBase();
-  readonly members = [0, 1, 2, 3].map((index) => this.createKey(index));
-  readonly follower = this.createKey(4);
+  readonly members: readonly Member[] = [0, 1, 2, 3].map((index) => this.createKey(index));
+  readonly follower: Member = this.createKey(4);
   /** The values of `--validators` and `--peers`. */
-  readonly validators = this.members.map(({ address }) => address).join();
-  readonly peers = this.members.map(({ entry }) => entry).join();
+  readonly validators: string = this.members.map(({ address }) => address).join();
+  readonly peers: string = this.members.map(({ entry }) => entry).join();
 
   constructor(checkout: string = fileURLToPath(new URL("../../../", import.meta.url))) {
     this.command = path.join(checkout, "apps/cli/bin/quorate.mjs");
@@ -56,7 +69,7 @@ export class Consortium {
     fs.rmSync(this.directory, { recursive: true });
   }
 
-  private createKey(index: number) {
+  private createKey(index: number): Member {
     const [name, base] = [`n${index + 1}`, this.portBase + 20 * index];
     const wallet = new Wallet(`0x${String(index + 1).repeat(64)}`);
     const [dataDir, keyFile] = [path.join(this.directory, name), path.join(this.directory, `${name}.key`)];
@@ -65,7 +78,7 @@ export class Consortium {
     return { name, base, dataDir, keyFile, address, peer, entry: `${address}@${peer}` };
   }
 
-  private serve({ name, base, dataDir }: Consortium["follower"], ...flags: readonly string[]): void {
+  private serve({ name, base, dataDir }: Member, ...flags: readonly string[]): void {
     const own = ["--name", name, "--data-dir", dataDir, "--host", HOST, "--port-base", String(base)];
     const chain = ["--services", "ethereum", "--chain", "bft", "--validators", this.validators];
     this.programs.push(new Program(process.execPath, [this.command, "serve", ...own, ...chain, ...flags]));

@@ -25,11 +25,12 @@ export interface RunOptions {
   readonly onProgress: (gasLeft: bigint) => Promise<void> | undefined;
 }
 
+/** The library's analysis of a contract's code. */
 interface Analysis {
   /** For each position in the code, 1 if it is a valid jump destination. */
-  readonly destinations: Uint8Array;
-  /** Caches the operand of each PUSH that has been executed, by its position in the code. */
-  readonly operands: (bigint | undefined)[];
+  readonly jumps: Uint8Array;
+  /** The operand of each PUSH, by the operand's position in the code. */
+  readonly pushes: Readonly<Record<number, bigint>>;
 }
 
 const MLOAD = 0x51;
@@ -39,12 +40,6 @@ const PUSH0 = 0x5f;
 const PUSH32 = 0x7f;
 const WORD_BYTES = 32;
 const LIBRARY_ANALYSIS = "_getValidJumpDestinations";
-
-/**
- * Caches each contract's analysis. The code array can serve as the key because the state manager returns the same array
- * for every call to a contract.
- */
-const analyses = new WeakMap<Uint8Array, Analysis>();
 
 /**
  * Returns replacements for the library's instructions. They have the same names, gas prices and effects.
@@ -60,15 +55,13 @@ export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Op
     return { opcode, name, fee: BigInt(fee), gasFunction, execute: own[opcode] ?? opHandler };
   });
 
-  const libraryAnalyses = new WeakMap<Uint8Array, unknown>();
+  // The code array can serve as the key because the state manager returns the same array for every call to a contract.
+  const analyses = new WeakMap<Uint8Array, Analysis>();
 
   function run(frame: Frame): Promise<void> | undefined {
     const { code, stack, interpreter } = frame;
-    const { destinations, operands } = analysisOf(code);
-    if (frame.validJumps !== destinations) {
-      frame.validJumps = destinations;
-      cacheAnalysis(interpreter, libraryAnalyses);
-    }
+    const pushes = analysed(frame, analyses)?.pushes;
+    if (pushes === undefined) return undefined;
     while (frame.programCounter < code.length) {
       const at = frame.programCounter;
       const opcode = code[at]!;
@@ -79,7 +72,7 @@ export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Op
       frame.opCode = opcode;
       frame.programCounter++;
       if (opcode > PUSH0 && opcode <= PUSH32) {
-        stack.push((operands[at] ??= operandAt(code, at)));
+        stack.push(pushes[at + 1]!);
         frame.programCounter += opcode - PUSH0;
         continue;
       }
@@ -103,39 +96,18 @@ export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Op
 }
 
 /**
- * Makes the library reuse its own analysis of a contract's code. It otherwise reads the whole code again in every call
- * frame in which it meets a jump or MCOPY itself, which costs more than most calls do. The method is private, so with a
- * library version that lacks it, this function does nothing.
+ * Returns the cached analysis of a call frame's code, and makes the library use it too. The library otherwise reads the whole
+ * code again in every frame in which it meets a jump or MCOPY itself, which costs more than most calls do. Its method is
+ * private, so with a version that lacks it, the result is undefined and the library executes each instruction itself.
  */
-function cacheAnalysis(interpreter: Frame["interpreter"], cache: WeakMap<Uint8Array, unknown>): void {
-  const analyse: unknown = Reflect.get(interpreter, LIBRARY_ANALYSIS);
-  if (typeof analyse !== "function") return;
-  Reflect.set(interpreter, LIBRARY_ANALYSIS, (code: Uint8Array) => {
-    if (!cache.has(code)) cache.set(code, analyse.call(interpreter, code));
-    return cache.get(code);
-  });
-}
-
-function analysisOf(code: Uint8Array): Analysis {
-  let analysis = analyses.get(code);
-  if (analysis !== undefined) return analysis;
-  const destinations = new Uint8Array(code.length);
-  for (let at = 0; at < code.length; at++) {
-    const opcode = code[at]!;
-    if (opcode === JUMPDEST) destinations[at] = 1;
-    else if (opcode > PUSH0 && opcode <= PUSH32) at += opcode - PUSH0;
-  }
-  analysis = { destinations, operands: Array.from({ length: code.length }) };
-  analyses.set(code, analysis);
+function analysed(frame: Frame, cache: WeakMap<Uint8Array, Analysis>): Analysis | undefined {
+  const { code, interpreter } = frame;
+  const analysis = cache.get(code) ?? interpreter[LIBRARY_ANALYSIS]?.(code);
+  if (analysis === undefined || frame.validJumps === analysis.jumps) return analysis;
+  cache.set(code, analysis);
+  frame.validJumps = analysis.jumps;
+  Reflect.set(interpreter, LIBRARY_ANALYSIS, () => analysis);
   return analysis;
-}
-
-/** Reads the operand of the PUSH at position `at`. Bytes past the end of the code count as 0. */
-function operandAt(code: Uint8Array, at: number): bigint {
-  const length = code[at]! - PUSH0;
-  let value = 0n;
-  for (let i = 1; i <= length; i++) value = (value << 8n) | BigInt(code[at + i] ?? 0);
-  return value;
 }
 
 /** Whether an MLOAD or MSTORE touches only memory that has already been paid for. Its gas price is then fixed. */

@@ -3,7 +3,7 @@
  *
  * EthereumJS copies the rules and merges all hardforks' parameters again for each transaction, which takes longer than
  * decoding the transaction. It also searches lists at each instruction. Our rules never change, so all of a hardfork's
- * blocks and transactions share one object that answers from precomputed sets.
+ * blocks and transactions share one object, which remembers its answers.
  */
 
 import { type BlockHeader, paramsBlock } from "@ethereumjs/block";
@@ -40,13 +40,6 @@ export class Rules extends Common {
   private readonly previous: Rules | undefined;
   private readonly transitions: readonly ChainTransition[];
   private readonly isComplete: boolean = false;
-  // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
-  // `super`.
-  private readonly parameters: ReadonlyMap<string, bigint> | undefined;
-  /** The active EIPs. */
-  private readonly proposals: ReadonlySet<number> | undefined;
-  /** The names of all hardforks up to and including this chain's. */
-  private readonly passed: ReadonlySet<string> | undefined;
 
   /** Creates the rules with which a chain begins. `previous` is given only for those of a later hardfork. */
   constructor(parameters: ExecutionParameters, previous?: Rules) {
@@ -67,12 +60,10 @@ export class Rules extends Common {
       // The library files EIP-170's limit under the number of its hardfork, Spurious Dragon (EIP-607).
       this.updateParams({ 607: { maxCodeSize: codeSizeLimit }, 3860: { maxInitCodeSize: 2 * codeSizeLimit } });
     }
-    const names = Object.keys(this._paramsCache);
-    this.parameters = new Map(names.map((name) => [name, super.param(name)]));
-    this.proposals = new Set(this._activatedEIPsCache);
-    const hardforks = this.hardforks().map(({ name }) => name);
-    this.passed = new Set(hardforks.filter((name) => super.gteHardfork(name)));
     this.isComplete = true;
+    this.param = memoized(this.param.bind(this));
+    this.isActivatedEIP = memoized(this.isActivatedEIP.bind(this));
+    this.gteHardfork = memoized(this.gteHardfork.bind(this));
   }
 
   /** Returns the chain's rules for a block with this timestamp, in Unix seconds. */
@@ -94,18 +85,11 @@ export class Rules extends Common {
   override updateParams(params: ParamsDict): void {
     if (!this.isComplete) super.updateParams(params);
   }
+}
 
-  override param(name: string): bigint {
-    return this.parameters?.get(name) ?? super.param(name);
-  }
-
-  override isActivatedEIP(eip: number): boolean {
-    return this.proposals?.has(eip) ?? super.isActivatedEIP(eip);
-  }
-
-  override gteHardfork(hardfork: string): boolean {
-    return this.passed?.has(hardfork) ?? super.gteHardfork(hardfork);
-  }
+function memoized<K, V>(compute: (key: K) => V): (key: K) => V {
+  const known = new Map<K, V>();
+  return (key) => known.get(key) ?? known.set(key, compute(key)).get(key)!;
 }
 
 function chainOf(chainId: number, last: HardforkName, osakaTime: number = 0): ChainConfig {

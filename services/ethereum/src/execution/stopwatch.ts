@@ -9,7 +9,7 @@ export class ExecutionTimeout extends Error {
  * Each interval is therefore capped at the wall-clock time that has elapsed.
  */
 export class Stopwatch {
-  limitMs = Infinity;
+  limitMs: number = Infinity;
   private spentMs = 0;
   /** The two clocks at the moment up to which `spentMs` counts. */
   private since = clocks();

@@ -114,7 +114,6 @@ export class PeerLinks {
     this.port.self = formatAddress({ host, port: bound.port });
     if (this.isClosed) await this.port.close();
     else {
-      for (const peer of this.listed) this.port.expect(peer);
       this.ticking = setInterval(() => this.tick(), TICK_MS).unref();
       this.tick();
     }
@@ -180,7 +179,6 @@ export class PeerLinks {
       return queueMicrotask(() => onUnreachable(address));
     }
     this.dialling.set(address, messages);
-    if (listed !== undefined) this.port.expect(listed);
     void this.port.dial(listed ?? { address, key: undefined }).then((failure) => this.onDialled(address, failure));
   }
 

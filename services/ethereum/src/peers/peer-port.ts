@@ -85,16 +85,8 @@ export class PeerPort {
   /** The accepted connections, by the remote `host:port`, which is all that a TLS socket shares with its TCP socket. */
   private readonly accepted = new Map<string, Incoming>();
   private readonly dialled = new Set<TLSSocket>();
-  /**
-   * Before the handshake, a validator looks like any stranger. So that a flood of connections does not delay it, the
-   * machines of listed peers have a budget of their own. This map has their origins, by the host in the list.
-   */
-  private readonly listedOrigins = new Map<string, readonly string[]>();
-  private readonly budgets = {
-    dialled: new Budget(HANDSHAKES),
-    listed: new Budget(HANDSHAKES),
-    others: new Budget(HANDSHAKES),
-  };
+  /** The handshakes that this node begins have their own budget, so that a flood of connections cannot keep it from its peers. */
+  private readonly budgets = { dialled: new Budget(HANDSHAKES), accepted: new Budget(HANDSHAKES) };
 
   constructor(options: PeerPortOptions) {
     const { tls = {}, warnings } = options;
@@ -121,18 +113,6 @@ export class PeerPort {
       this.tls.renew(selfSigned("Quorate", [], NEVER));
     }
     return this.port.listen(address);
-  }
-
-  /** Looks up the machine of a listed peer, whose connections are then accepted ahead of strangers'. */
-  expect({ address }: ListedPeer): void {
-    const { host } = parseAddress(address)!;
-    const note = (found: readonly string[]) =>
-      this.listedOrigins.set(
-        host,
-        found.map((ip) => originOf(ip)),
-      );
-    // A name that does not resolve is reported when it is dialled.
-    resolver.addressesOf(host).then(note, () => {});
   }
 
   /** Connects to a node. Resolves to "" once `onLink` has the connection, or else to the reason for the failure. */
@@ -211,7 +191,7 @@ export class PeerPort {
   private onConnection(incoming: Incoming): void {
     const { socket } = incoming;
     const [remote, origin] = [remoteOf(socket), originOf(socket.remoteAddress)];
-    const budget = this.budgetOf(origin);
+    const budget = this.budgets.accepted;
     const begin = (): boolean => {
       budget.charge(ACCEPT_MS);
       if (!socket.destroyed) this.server.emit("connection", socket);
@@ -231,7 +211,7 @@ export class PeerPort {
     let hasHello = false;
     const connection: Connection = new Connection(socket, origin, {
       messageBytes: HANDSHAKE_BYTES,
-      budget: this.budgetOf(origin),
+      budget: this.budgets.accepted,
       onMessage: (message) => {
         demand(!hasHello, "a node waits for the answer to its hello");
         hasHello = true;
@@ -276,11 +256,6 @@ export class PeerPort {
     if (requestCert !== true || rejectUnauthorized === false) return Infinity;
     const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     return certificate === undefined || this.tls.isRevoked(certificate) ? 0 : Date.parse(certificate.validTo);
-  }
-
-  private budgetOf(origin: string): Budget {
-    const isListed = [...this.listedOrigins.values()].some((origins) => origins.includes(origin));
-    return isListed ? this.budgets.listed : this.budgets.others;
   }
 }
 
