@@ -460,7 +460,7 @@ async function found(network: Consortium): Promise<void> {
   await network.kill("f4");
 }
 
-/** A client of a follower sends a transaction that would take each validator many seconds. */
+/** A client of a follower sends a transaction that would take each validator many seconds, and then deploys the largest contract. */
 async function sendSlow(): Promise<void> {
   const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("f1") });
   // This code calls the precompiled contract for SHA-256 until its gas is used up.
@@ -470,6 +470,12 @@ async function sendSlow(): Promise<void> {
   for (const name of ["f1", "n1"] as const) {
     assert.equal(await until(`${name} drops it`, async () => (await dropAt(name))?.reason, CHAIN_MS), "slow");
   }
+  const deployment = await wallet.sendTransaction({
+    data: `0x6160005f5f396160005ff3${"5b".repeat(24_576)}`,
+    chain: null,
+  });
+  const waiting = { hash: deployment, pollingInterval: 200, timeout: CHAIN_MS, checkReplacement: false };
+  assert.equal((await clientOf("f1").waitForTransactionReceipt(waiting)).status, "success");
 }
 
 test("four organisations found a network, withstand and expel a hostile validator, admit another, replace a disk and restore a backup", async (t) => {

@@ -238,7 +238,7 @@ export class Overlay {
   compareSchedules(): void {
     const { links, options } = this;
     if (links === undefined || this.founding === undefined) return;
-    const listed = this.contacts.filter((address) => this.neighbours.includes(address));
+    const listed = this.contacts.filter((address) => links.kept.includes(address) || this.neighbours.includes(address));
     const names = [...this.others.map(validatorName), ...listed.map((address) => this.nameAt(address))];
     for (const name of new Set(names)) {
       if (links.senderAt(name) !== undefined)

@@ -12,9 +12,9 @@ import { SlowTransactions } from "./slow-transactions.ts";
 const VALIDATORS = addresses.slice(0, 4).map((address) => ({ address: address.toString(), power: 1 }));
 const PAYEE = addresses[9]!;
 
-/** Returns a transaction that reads the size of an account's code, which takes 4 s in these tests, and then makes a call. */
+/** Returns a transaction that reads a slot, which takes 4 s in these tests, and then makes a call. */
 function slowFrom(sender: number): TypedTransaction {
-  const fields = { data: "0x303b5f5f5f5f335afa", gasLimit: 1_000_000, gasPrice: 3_000_000_000n } as const;
+  const fields = { data: "0x5f545f5f5f5f335afa", gasLimit: 1_000_000, gasPrice: 3_000_000_000n } as const;
   return createTx(fields, { common: rules }).sign(keys[sender]!);
 }
 
@@ -23,7 +23,11 @@ async function start(t: TestContext) {
   const time = { nowMs: 0, limitsMs: [3000, 3000, 3000, 3000], meanwhile: async (): Promise<unknown> => undefined };
   t.mock.method(performance, "now", () => time.nowMs);
   t.mock.method(process, "cpuUsage", () => ({ user: 1000 * time.nowMs, system: 0 }));
-  t.mock.method(WorldState.prototype, "getCodeSize", () => time.meanwhile().then(() => (time.nowMs += 4000)));
+  t.mock.method(WorldState.prototype, "getStorage", async () => {
+    await time.meanwhile();
+    time.nowMs += 4000;
+    return new Uint8Array();
+  });
   const clients = await Promise.all(time.limitsMs.map(open));
   const builders = clients.map((client, i) => {
     return new SlowTransactions(client, { limitMs: () => time.limitsMs[i]!, validators: () => VALIDATORS });

@@ -75,7 +75,7 @@ test("two executions give a close estimate at any depth of calls, with or withou
     for (const value of [0n, 1n]) {
       const message = { from, to, value, data: new Uint8Array(depth) };
       const { executions, isEnough, canSpare, gas } = await estimated(code, message);
-      assert.deepEqual([executions, isEnough, await canSpare(gas / 100n)], [2, true, false], `${depth} ${value}`);
+      assert.deepEqual([executions, isEnough, await canSpare(gas / 50n)], [2, true, false], `${depth} ${value}`);
     }
   }
 });

@@ -71,13 +71,13 @@ test("an estimate follows the sender's waiting transactions, which are executed 
 });
 
 test("each execution of an estimate has the whole time limit of a call", async (t) => {
-  // The contract reads the size of its code, which seems to take 4 s, and then calls another account.
-  const { ask } = await start(t, "0x303b5f5f5f5f335afa");
+  // The contract reads a slot, which seems to take 4 s, and then calls another account.
+  const { ask } = await start(t, "0x5f545f5f5f5f335afa");
   const now = performance.now.bind(performance);
   let addedMs = 0;
   t.mock.method(performance, "now", () => now() + addedMs);
   t.mock.method(process, "cpuUsage", () => ({ user: 1000 * addedMs, system: 0 }));
-  t.mock.method(WorldState.prototype, "getCodeSize", async () => (addedMs += 4000));
+  t.mock.method(WorldState.prototype, "getStorage", async () => ((addedMs += 4000), new Uint8Array()));
   await ask("eth_estimateGas", message);
   assert.equal(addedMs, 8000);
 });
