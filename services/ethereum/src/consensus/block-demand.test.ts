@@ -74,7 +74,7 @@ test("by default, every chain without miners slows down once its transactions ar
   );
   assert.equal(paceOf("proof-of-authority").confirmations, 64);
   const timing = { blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 30 };
-  assert.deepEqual(paceOf("bft", timing), { periodS: 2, emptyPeriodS: 30, confirmations: 0 });
+  assert.deepEqual(paceOf("bft", timing), { periodS: 2, emptyPeriodS: 30, confirmations: 0, proposeMs: 3000 });
 });
 
 test("an idle chain is late only after its long period, or once a transaction waits", () => {

@@ -101,12 +101,13 @@ export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Op
  * private, so with a version that lacks it, the result is undefined and the library executes each instruction itself.
  */
 function analysed(frame: Frame, cache: WeakMap<Uint8Array, Analysis>): Analysis | undefined {
-  const { code, interpreter } = frame;
+  const { code } = frame;
+  const interpreter: { [LIBRARY_ANALYSIS]?: (code: Uint8Array) => Analysis } = frame.interpreter;
   const analysis = cache.get(code) ?? interpreter[LIBRARY_ANALYSIS]?.(code);
   if (analysis === undefined || frame.validJumps === analysis.jumps) return analysis;
   cache.set(code, analysis);
   frame.validJumps = analysis.jumps;
-  Reflect.set(interpreter, LIBRARY_ANALYSIS, () => analysis);
+  interpreter[LIBRARY_ANALYSIS] = () => analysis;
   return analysis;
 }
 

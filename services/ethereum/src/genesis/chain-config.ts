@@ -117,7 +117,7 @@ function readTransitions(section: Section | undefined): readonly ChainTransition
     const validators = entry.addresses("validators");
     const restart = entry.name("restart");
     entry.end();
-    return { block: last, ...timing, gasLimit, validators, restart };
+    return Object.assign(timing, { block: last, gasLimit, validators, restart });
   });
 }
 
