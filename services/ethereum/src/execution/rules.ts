@@ -3,10 +3,10 @@
  *
  * EthereumJS copies the rules and merges all hardforks' parameters again for each transaction, which takes longer than
  * decoding the transaction. It also searches lists at each instruction. Our rules never change, so all of a hardfork's
- * blocks and transactions share one object that answers from precomputed sets.
+ * blocks and transactions share one object, which remembers its answers.
  */
 
-import { paramsBlock } from "@ethereumjs/block";
+import { type BlockHeader, paramsBlock } from "@ethereumjs/block";
 import {
   type ChainConfig,
   Common,
@@ -21,7 +21,7 @@ import { paramsTx } from "@ethereumjs/tx";
 import { MAX_UINT64 } from "@ethereumjs/util";
 import { paramsVM } from "@ethereumjs/vm";
 
-import type { ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
+import type { ChainTransition, ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
 import { blobProofs } from "./blob-proofs.ts";
 import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
@@ -38,20 +38,15 @@ export class Rules extends Common {
   /** The rules of the hardfork that follows this one, if one is scheduled. */
   readonly next: Rules | undefined;
   private readonly previous: Rules | undefined;
+  private readonly transitions: readonly ChainTransition[];
   private readonly isComplete: boolean = false;
-  // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
-  // `super`.
-  private readonly parameters: ReadonlyMap<string, bigint> | undefined;
-  /** The active EIPs. */
-  private readonly proposals: ReadonlySet<number> | undefined;
-  /** The names of all hardforks up to and including this chain's. */
-  private readonly passed: ReadonlySet<string> | undefined;
 
   /** Creates the rules with which a chain begins. `previous` is given only for those of a later hardfork. */
   constructor(parameters: ExecutionParameters, previous?: Rules) {
     const { chainId, hardfork, osakaTime, codeSizeLimit, transactionGasLimit } = parameters;
     super({ chain: chainOf(chainId, hardfork, osakaTime), hardfork, customCrypto });
     this.previous = previous;
+    this.transitions = parameters.transitions ?? [];
     this.activationTime = previous === undefined ? 0 : osakaTime!;
     const isLast = osakaTime === undefined || hardfork === "osaka";
     this.next = isLast ? undefined : new Rules({ ...parameters, hardfork: "osaka" }, this);
@@ -65,18 +60,22 @@ export class Rules extends Common {
       // The library files EIP-170's limit under the number of its hardfork, Spurious Dragon (EIP-607).
       this.updateParams({ 607: { maxCodeSize: codeSizeLimit }, 3860: { maxInitCodeSize: 2 * codeSizeLimit } });
     }
-    const names = Object.keys(this._paramsCache);
-    this.parameters = new Map(names.map((name) => [name, super.param(name)]));
-    this.proposals = new Set(this._activatedEIPsCache);
-    const hardforks = this.hardforks().map(({ name }) => name);
-    this.passed = new Set(hardforks.filter((name) => super.gteHardfork(name)));
     this.isComplete = true;
+    this.param = memoized(this.param.bind(this));
+    this.isActivatedEIP = memoized(this.isActivatedEIP.bind(this));
+    this.gteHardfork = memoized(this.gteHardfork.bind(this));
   }
 
   /** Returns the chain's rules for a block with this timestamp, in Unix seconds. */
   at(timestamp: number | bigint): Rules {
     if (timestamp < this.activationTime) return this.previous!.at(timestamp);
     return this.next !== undefined && timestamp >= this.next.activationTime ? this.next.at(timestamp) : this;
+  }
+
+  /** Returns the gas limit of the block after `parent`. It is the parent's, unless a transition changes it. */
+  gasLimitAfter(parent: BlockHeader): bigint {
+    const next = Number(parent.number) + 1;
+    return BigInt(this.transitions.find(({ block }) => block === next)?.gasLimit ?? parent.gasLimit);
   }
 
   override copy(): this {
@@ -86,18 +85,11 @@ export class Rules extends Common {
   override updateParams(params: ParamsDict): void {
     if (!this.isComplete) super.updateParams(params);
   }
+}
 
-  override param(name: string): bigint {
-    return this.parameters?.get(name) ?? super.param(name);
-  }
-
-  override isActivatedEIP(eip: number): boolean {
-    return this.proposals?.has(eip) ?? super.isActivatedEIP(eip);
-  }
-
-  override gteHardfork(hardfork: string): boolean {
-    return this.passed?.has(hardfork) ?? super.gteHardfork(hardfork);
-  }
+function memoized<K, V>(compute: (key: K) => V): (key: K) => V {
+  const known = new Map<K, V>();
+  return (key) => known.get(key) ?? known.set(key, compute(key)).get(key)!;
 }
 
 function chainOf(chainId: number, last: HardforkName, osakaTime: number = 0): ChainConfig {
