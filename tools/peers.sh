@@ -59,6 +59,7 @@ declare -A recipes=(
   [redis]="from_conda redis-server=7"
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
   [redlock]="from_npm ioredis@5 redlock@5.0.0-beta.2" # For bench/.
+  [services]="services_from_project $(git hash-object tests/services/{package.json,schema.prisma} | xargs)" # For simulate.
   [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12 $(node -p process.versions.modules)"
@@ -115,15 +116,23 @@ from_project() {
   from_npm
 }
 
+generate_prisma() {
+  CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints --schema "$1" >/dev/null
+}
+
+services_from_project() {
+  cp "$root"/tests/services/{package.json,schema.prisma} .
+  from_npm --ignore-scripts --legacy-peer-deps
+  generate_prisma schema.prisma
+}
+
 # Installs the ORMs without their install scripts. Prisma would download its migration engine, which its client does not need.
 orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
   # A client of Prisma serves one type of database, so MySQL gets a second one, as the package `prisma-mysql`.
   sed 's/postgresql/mysql/; /prisma-client-js/a output = "node_modules/prisma-mysql"' schema.prisma >mysql.prisma
-  for schema in schema.prisma mysql.prisma; do
-    CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints --schema $schema >/dev/null
-  done
+  for schema in schema.prisma mysql.prisma; do generate_prisma $schema; done
 }
 
 from_conda() {

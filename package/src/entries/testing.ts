@@ -8,7 +8,8 @@ export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/call
 
 export { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 export { SimulationFailure } from "../simulate/failure.ts";
-export type { Host, HostOptions, Network, Self } from "../simulate/interfaces.ts";
+export type { Host, HostOptions, Network, PostgresOptions, Self, SimulatedPostgres } from "../simulate/interfaces.ts";
+export { io } from "../simulate/io.ts";
 export type { FaultKind } from "../simulate/faults.ts";
 export { simulate, type SimulateOptions } from "../simulate/simulate.ts";
 export type { TestContext } from "../simulate/test-context.ts";

@@ -10,7 +10,7 @@ import {
   type Storage,
   type Transport,
 } from "../entries/consensus.ts";
-import { type Host, type Self, simulate, type TestContext } from "../entries/testing.ts";
+import { type Host, io, type Self, simulate, type TestContext } from "../entries/testing.ts";
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -203,7 +203,7 @@ function storageIn(blocks: Map<number, Uint8Array>): Storage {
   return {
     read: () => [...blocks],
     async write(index, block) {
-      await sleep(1);
+      await io();
       blocks.set(index, block);
     },
     deleteBefore(end) {

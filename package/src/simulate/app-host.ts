@@ -1,13 +1,14 @@
-/** A simulated host with the user's function. Each start of the host runs the function anew in a fresh process. */
+/** A simulated host with the user's function or entry file. Each start of the host runs it anew in a fresh process. */
 
-import { plainText } from "@quorate/kernel";
+import { messageOf, plainText } from "@quorate/kernel";
 
 import { AppProcess, outside } from "./app-process.ts";
 import { HostClock, jumpText } from "./host-clock.ts";
-import { HttpServer } from "./http.ts";
-import type { Host, Self } from "./interfaces.ts";
+import type { Host, HostOptions, Self } from "./interfaces.ts";
 import { bodyText, type Envelope, Messaging } from "./messaging.ts";
+import { OwnModules } from "./modules.ts";
 import type { AnyFormat } from "./recording.ts";
+import { serve } from "./serve.ts";
 import { TEST, type World, type WorldNode } from "./world.ts";
 
 /**
@@ -15,6 +16,8 @@ import { TEST, type World, type WorldNode } from "./world.ts";
  * order.
  */
 const START_SPREAD_MS = 5;
+/** How long after an exit a program is started again. */
+const RESTART_MS = 1000;
 
 const FORMAT: AnyFormat = {
   // The cast is safe because hosts send nothing but envelopes.
@@ -31,7 +34,10 @@ export interface HostDefinition<Result> {
   readonly name: string;
   readonly index: number;
   readonly isReliable: boolean;
-  readonly main: (self: Self) => Result | Promise<Result>;
+  /** The host's function, or the path of its entry file. */
+  readonly main: ((self: Self) => Result | Promise<Result>) | string;
+  readonly env?: HostOptions["env"];
+  readonly ownPackages?: HostOptions["ownPackages"];
 }
 
 export class AppHost<Result> implements WorldNode {
@@ -39,15 +45,13 @@ export class AppHost<Result> implements WorldNode {
   readonly observer: { stopped(): void } = { stopped: () => this.stop() };
   readonly handle: Host<Result>;
   readonly clock: HostClock;
-  /** The HTTP server of the latest process, which may have crashed. */
-  server!: HttpServer;
+  process!: AppProcess;
   /** Whether the function has returned since the host's last start. */
   hasReturned = false;
   /** How many steps the simulator had taken when this host was added. */
-  readonly addedAtStep: number;
+  addedAtStep: number;
   private readonly world: World;
   private readonly definition: HostDefinition<Result>;
-  private process: AppProcess | undefined;
   private messaging: Messaging | undefined;
   private resolve!: (result: Result) => void;
 
@@ -82,7 +86,6 @@ export class AppHost<Result> implements WorldNode {
 
   create(): AppProcess {
     this.process = new AppProcess(this.definition.name, this.world, this.clock, () => this.begin());
-    this.server = new HttpServer(this.process);
     this.messaging = new Messaging(this.process);
     this.hasReturned = false;
     return this.process;
@@ -91,28 +94,55 @@ export class AppHost<Result> implements WorldNode {
   tolerates(fault: "pause" | "crash" | "clock"): boolean {
     if (this.definition.isReliable) return false;
     // A host that has finished its work is left alone, because a restart would do all of that work again.
-    return fault !== "crash" || !this.hasReturned || this.isListening;
+    return fault !== "crash" || !this.hasReturned || this.keepsRunning;
   }
 
   stop(): void {
-    this.process?.stop();
+    this.process.stop();
   }
 
-  private get isListening(): boolean {
-    return this.messaging!.isListening || this.server.isListening;
+  /** Whether the host has work left after its function has returned. A program runs until it exits. */
+  private get keepsRunning(): boolean {
+    return typeof this.definition.main === "string" || this.messaging!.isListening || this.process.tcp.isListening;
   }
 
   private begin(): void {
-    const { name, index, main } = this.definition;
-    const [process, messaging, server] = [this.process!, this.messaging!, this.server];
+    const { name, index, main, env } = this.definition;
+    const [process, messaging] = [this.process, this.messaging!];
+    if (env !== undefined || typeof main === "string")
+      process.env = { ...outside(() => globalThis.process.env), ...env };
     const run = async (): Promise<void> => {
-      const result = await main(messaging.self(index, (handler) => server.listen(handler)));
+      const self = messaging.self(index, (handler) => serve(process, handler));
+      // The cast is safe because a host with an entry file has no result.
+      const result = await (typeof main === "string"
+        ? (this.runProgram(process, main) as Promise<Result>)
+        : main(self));
       if (!process.isAlive) return;
       this.hasReturned = true;
-      if (name !== TEST && !this.isListening) this.world.note(name, "returns");
+      if (name !== TEST && !this.keepsRunning) this.world.note(name, "returns");
       this.resolve(result);
     };
     const delayMs = name === TEST ? 0 : 1 + this.world.random("starts").below(START_SPREAD_MS);
     process.after(delayMs, () => void run().catch((error: unknown) => process.fail(error)));
+  }
+
+  /**
+   * Runs an entry file. Many correct programs exit if they cannot reach their database, and rely on a supervisor to start
+   * them again. So we do that, if a fault can explain the exit. Any other exit with an error fails the run.
+   */
+  private runProgram(process: AppProcess, file: string): Promise<void> {
+    const { world } = this;
+    const [node, startMs] = [process.name, world.now];
+    process.modules = new OwnModules(file, this.definition.ownPackages ?? []);
+    process.onExit = (failure) => {
+      if (!process.isAlive) return;
+      if (failure && !(process.tcp.hasConnected && world.disturbedUntilMs >= startMs))
+        return process.fail(failure.error);
+      world.note(node, failure ? `exits: ${messageOf(failure.error)}` : "exits");
+      outside(() => world.simulation.crash(node));
+      if (failure) world.after(RESTART_MS, () => this.process === process && world.perform({ type: "start", node }));
+      else this.resolve(undefined as Result);
+    };
+    return process.modules.load(process).catch((error: unknown) => process.onExit!({ error }));
   }
 }

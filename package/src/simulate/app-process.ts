@@ -11,6 +11,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
 import type { HostClock } from "./host-clock.ts";
+import type { OwnModules } from "./modules.ts";
+import { Tcp } from "./tcp.ts";
 import type { World } from "./world.ts";
 
 export const running: AsyncLocalStorage<AppProcess | undefined> = new AsyncLocalStorage();
@@ -36,11 +38,21 @@ interface Task {
   readonly isCancelled: (() => boolean) | undefined;
 }
 
+let lastId = 0;
+
 export class AppProcess implements Process<Vocabulary> {
   readonly name: NodeId;
   readonly world: World;
   readonly clock: HostClock;
   readonly pid: number;
+  /** Unlike `pid`, this number is not used again in other runs. */
+  readonly id: number = ++lastId;
+  readonly tcp: Tcp;
+  /** The process's own `process.env`, if it has one. */
+  env: NodeJS.ProcessEnv | undefined;
+  /** These two are set if the process was started from an entry file. */
+  modules: OwnModules | undefined;
+  onExit: ((failure: { readonly error: unknown } | undefined) => void) | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */
@@ -69,6 +81,7 @@ export class AppProcess implements Process<Vocabulary> {
     this.pid = world.nextPid++;
     this.startMs = clock.monotonicMs;
     this.startWallMs = clock.wallMs;
+    this.tcp = new Tcp(this);
   }
 
   /** Returns this host's random numbers for one purpose. They continue across restarts, so that ids do not repeat. */
@@ -111,7 +124,7 @@ export class AppProcess implements Process<Vocabulary> {
   }
 
   /** Like {@link after}, but for the user's timers, which follow the host's own clock. */
-  setTimer(ms: number, run: () => void, isCancelled: () => boolean): () => void {
+  setTimer(ms: number, run: () => void, isCancelled?: () => boolean): () => void {
     const { clock } = this;
     const dueMs = clock.monotonicMs + ms;
     // The clock may slow down while the timer waits, and a timer must never fire early.

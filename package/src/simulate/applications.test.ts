@@ -4,26 +4,17 @@ import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
-import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import zlib from "node:zlib";
 
-import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "../entries/testing.ts";
-
-type Body = (context: TestContext) => unknown;
+import { io, simulate } from "../entries/testing.ts";
+import { type Body, failureOf } from "./failure.fixture.ts";
 
 const CALM = { seeds: 3, faults: [] } as const;
 const savedFetch = fetch;
 const savedPbkdf2 = promisify(crypto.pbkdf2);
-
-async function failureOf(options: SimulateOptions, body: Body): Promise<SimulationFailure> {
-  const error = await simulate(options, body).catch((thrown: unknown) => thrown);
-  assert.ok(error instanceof SimulationFailure, `the simulation ended with ${String(error)}`);
-  if (error.traceFile !== undefined) fs.rmSync(path.dirname(error.traceFile), { recursive: true });
-  return error;
-}
 
 /** Resolves to the code of the socket error with which a `fetch` fails. */
 function codeOf(response: Promise<unknown>): Promise<unknown> {
@@ -53,20 +44,20 @@ test("a request is executed although its answer is lost, its server crashes or i
     let during = (): void => network.isolate("bank");
     const bank = host("bank", (self) =>
       self.serve(async ({ signal }) => {
-        await sleep(100);
+        await sleep(500);
         aborted.push(signal.aborted);
         during();
         return new Response("paid");
       }),
     );
-    assert.equal(await codeOf(fetch("http://bank")), "ETIMEDOUT");
-    assert.equal(await codeOf(fetch("http://bank")), "ETIMEDOUT");
+    assert.equal(await codeOf(fetch("http://bank")), "UND_ERR_HEADERS_TIMEOUT");
+    assert.equal(await codeOf(fetch("http://bank")), "UND_ERR_CONNECT_TIMEOUT");
     network.heal();
     during = bank.crash;
     assert.equal(await codeOf(fetch("http://bank")), "UND_ERR_SOCKET");
     assert.equal(await codeOf(fetch("http://bank")), "ECONNREFUSED");
     bank.restart();
-    await assert.rejects(fetch("http://bank", { signal: AbortSignal.timeout(1) }), { name: "TimeoutError" });
+    await assert.rejects(fetch("http://bank", { signal: AbortSignal.timeout(100) }), { name: "TimeoutError" });
     await sleep(1000);
     assert.deepEqual(aborted, [false, false, true]);
   }));
@@ -218,27 +209,27 @@ test("a test can set a host's date, which does not move its timers", () =>
     assert.equal((await worker.done) + 5000, Date.now());
   }));
 
-test("late timers let two tasks of one host lose an update", async () => {
-  const { faults } = await failureOf({ faults: ["late-timer"] }, async ({ hosts }) => {
+test("slow I/O lets two tasks of one host lose an update", async () => {
+  const { faults } = await failureOf({ faults: ["slow-io"] }, async ({ hosts }) => {
     const increments = async () => {
       let stored = 0;
       const increment = async () => {
-        const value = await sleep(1).then(() => stored);
-        await sleep(1).then(() => (stored = value + 1));
+        const value = await io().then(() => stored);
+        await io().then(() => (stored = value + 1));
       };
-      await Promise.all([increment(), sleep(1).then(() => sleep(1).then(increment))]);
+      await Promise.all([increment(), io().then(() => io().then(increment))]);
       assert.equal(stored, 2);
     };
     await hosts(1, increments);
   });
-  assert.match(faults.join("\n"), /^At \d+ ms, host1's sleeps of 1 ms begin to take up to \d+ ms longer$/);
+  assert.match(faults.join("\n"), /^At \d+ ms, host1's calls of io\(\) begin to take up to \d+ ms longer$/);
 });
 
-test("late timers reveal a forgotten await", async () => {
-  await failureOf({ seeds: 50, faults: ["late-timer"] }, async ({ hosts }) => {
+test("slow I/O reveals a forgotten await", async () => {
+  await failureOf({ seeds: 50, faults: ["slow-io"] }, async ({ hosts }) => {
     await hosts(1, async () => {
       let stored = "";
-      const put = (value: string) => new Promise((resolve) => setTimeout(resolve, 1)).then(() => (stored = value));
+      const put = (value: string) => io().then(() => (stored = value));
       void put("pending");
       await put("paid");
       await sleep(100);
@@ -247,13 +238,14 @@ test("late timers reveal a forgotten await", async () => {
   });
 });
 
-test("all timers but sleeps of one millisecond keep Node's order", () =>
-  simulate({ seeds: 30, faults: ["late-timer", "clock"] }, ({ hosts }) =>
+test("timers keep Node's order, whatever their delay and their callback", () =>
+  simulate({ seeds: 30, faults: ["slow-io", "clock"] }, ({ hosts }) =>
     hosts(1, async () => {
       const order: number[] = [];
       for (let i = 0; i < 6; i++) {
-        if (i < 3) setTimeout(() => order.push(i), 1);
-        else void new Promise((resolve) => setTimeout(resolve, 0)).then(() => order.push(i));
+        if (i < 2) void sleep(1).then(() => order.push(i));
+        else if (i === 2) setTimeout(() => order.push(i), 1);
+        else void new Promise((resolve) => setTimeout(resolve, i % 2)).then(() => order.push(i));
         void sleep(100).then(() => order.push(6 + i));
         await new Promise(setImmediate);
       }

@@ -9,15 +9,13 @@ import type { NodeId } from "@quorate/kernel";
 import type { Link, LinkHandler, Packet } from "@quorate/simulation";
 
 import type { AppProcess } from "./app-process.ts";
+import { Pipe } from "./pipe.ts";
 import type { World } from "./world.ts";
 
 interface Connection {
   readonly member: NodeId;
-  readonly toClient: Pipe;
+  readonly toClient: Pipe<Packet>;
 }
-
-/** How often data is retransmitted while its link is cut. This is TCP's minimum retransmission timeout on Linux. */
-const RETRANSMIT_MS = 200;
 
 export class ClusterConnections {
   private readonly world: World;
@@ -51,11 +49,11 @@ export class ClusterConnections {
         handler.onClose();
       }
     };
-    const toClient = new Pipe(world, member, host.name, (packet) => {
-      if (isOpen) host.after(0, () => receive(packet));
+    const toClient = new Pipe(world, member, host.name, (packets: Packet[]) => {
+      if (isOpen) for (const packet of joined(packets)) host.after(0, () => receive(packet));
     });
-    const toMember = new Pipe(world, host.name, member, (packet) => {
-      this.arrive(packet, { member, toClient });
+    const toMember = new Pipe(world, host.name, member, (packets: Packet[]) => {
+      for (const packet of joined(packets)) this.arrive(packet, { member, toClient });
     });
     const close = (): void => {
       if (isOpen) toMember.send({ type: "close", connection });
@@ -100,61 +98,14 @@ export class ClusterConnections {
   }
 }
 
-/** One direction of a connection. */
-class Pipe {
-  private readonly world: World;
-  private readonly from: NodeId;
-  private readonly to: NodeId;
-  private readonly deliver: (packet: Packet) => void;
-  /** The packets that have not left yet. While there are any, a call of `transmit` is scheduled. */
-  private unsent: Packet[] = [];
-  /** The arrival time of the packet that was sent last. Later packets must not overtake it. */
-  private arrivalMs = 0;
-  /** The packets on their way, oldest first. Those that left together are in one array. */
-  private readonly inFlight: Packet[][] = [];
-
-  constructor(world: World, from: NodeId, to: NodeId, deliver: (packet: Packet) => void) {
-    this.world = world;
-    this.from = from;
-    this.to = to;
-    this.deliver = deliver;
-  }
-
-  /** Sends a packet after the current step. All data of one step travels together, like one write to a socket. */
-  send(packet: Packet): void {
-    const { unsent } = this;
-    const last = unsent.at(-1);
-    if (last === undefined) this.world.after(0, () => this.transmit());
+/** Joins consecutive packets of data, as one write to a socket would. */
+function joined(packets: readonly Packet[]): Packet[] {
+  const result: Packet[] = [];
+  for (const packet of packets) {
+    const last = result.at(-1);
     if (last?.type === "data" && packet.type === "data") {
-      unsent[unsent.length - 1] = { ...last, messages: [...last.messages, ...packet.messages] };
-    } else unsent.push(packet);
+      result[result.length - 1] = { ...last, messages: [...last.messages, ...packet.messages] };
+    } else result.push(packet);
   }
-
-  private transmit(): void {
-    const { world, unsent } = this;
-    const transitMs = world.transitMs(this.from, this.to);
-    if (transitMs === undefined) return void world.after(RETRANSMIT_MS, () => this.transmit());
-    this.unsent = [];
-    this.inFlight.push(unsent);
-    this.arrivalMs = Math.max(this.arrivalMs, world.now + transitMs);
-    world.heldBack.add(this.release);
-    world.after(this.arrivalMs - world.now, () => this.deliverUpTo(unsent));
-  }
-
-  /** Lets all packets arrive after an ordinary latency, unless the test itself is holding them back. */
-  private readonly release = (): void => {
-    const { world } = this;
-    const opensAt = world.simulation.opensAt(this.from, this.to);
-    const soonMs = Math.max(world.now + world.latencies.longestMs, opensAt === Infinity ? 0 : opensAt);
-    if (this.arrivalMs <= soonMs) return;
-    this.arrivalMs = soonMs;
-    const last = this.inFlight.at(-1)!;
-    world.after(soonMs - world.now, () => this.deliverUpTo(last));
-  };
-
-  private deliverUpTo(last: Packet[]): void {
-    const arrived = this.inFlight.splice(0, this.inFlight.indexOf(last) + 1);
-    if (this.inFlight.length === 0) this.world.heldBack.delete(this.release);
-    for (const packet of arrived.flat()) this.deliver(packet);
-  }
+  return result;
 }

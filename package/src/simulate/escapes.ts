@@ -1,11 +1,10 @@
 /**
- * Stops code that leaves the simulation. A real socket, file or child process answers in real time and differently on
- * each run, so a seed would no longer decide the outcome.
+ * Stops code that leaves the simulation. A real socket or child process answers in real time, and a written file outlasts
+ * its run, so a seed would no longer decide the outcome.
  */
 
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
-import dns from "node:dns";
 import fs from "node:fs";
 import net from "node:net";
 
@@ -18,12 +17,16 @@ export class EscapeError extends Error {
 
 const ADVICE = {
   "a socket":
-    "Start a host of that name which calls serve, and reach it with fetch. Or use cluster.connect(), or pass your code a fake of the service.",
-  "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
+    "Only simulated hosts can be reached, by TCP. Start a host that listens, and use its name as the address. For PostgreSQL, pass the postgres option, and connect to postgres.url.",
+  TLS: "Simulated sockets carry plain TCP. Let the test configure an http:// or ws:// address, or switch the client's TLS off.",
+  "an old connection":
+    "It was opened before this host started, probably by a pool in a shared module. Create the pool inside the host's function, or start the host from its entry file.",
+  "a file":
+    "Hosts may read files, but not change or watch them. Log to standard output, and keep data in PostgreSQL or in the test's variables.",
   "a child process": "Run that code on a simulated host instead.",
   "another thread": "Run that code on a simulated host instead, or pass your code a fake.",
   "the real process":
-    "That would end the test runner. Pass your code a function to call instead, such as its host's restart.",
+    "That would end the test runner. Only a host that was started from an entry file may call process.exit. Otherwise, pass your code a function to call, such as its host's restart.",
 };
 type Route = keyof typeof ADVICE;
 
@@ -33,14 +36,16 @@ type Route = keyof typeof ADVICE;
  */
 const RESOURCES: readonly (readonly [RegExp, Route])[] = [
   [/^(TCPSERVER|TCPCONNECT|UDP|PIPECONNECT|GETADDRINFO|GETNAMEINFO|QUERY)/, "a socket"],
-  [/^(FSREQ|FSEVENT|STATWATCHER)/, "a file"],
+  [/^(FSEVENT|STATWATCHER)/, "a file"],
   [/^PROCESSWRAP/, "a child process"],
   [/^WORKER$/, "another thread"],
 ];
 
-/** Matches the stack frames of tools that read files on the code's behalf, to load a module or a source map. */
-const TOOLING =
-  /node:internal[\\/](modules|source_map|util|assert)|node_modules[\\/](@?vitest|vite|@?jest|@cspotcode|source-map-support|tsx)/;
+/** The functions of `node:fs` that change nothing. */
+const READS = /^(read|[fl]?stat|access|exists|realpath|opendir|openAsBlob|close|glob|createReadStream)/;
+
+/** Matches the stack frames of tools that compile a module on the code's behalf, and cache the result in a file. */
+const TOOLING = /node_modules[\\/](@?vitest|vite|@?jest|tsx)/;
 
 /** The operating system's side of a socket. That of a TLS socket wraps a plain one. */
 interface Handle {
@@ -55,26 +60,24 @@ export function patchEscapes(patches: Patches): void {
     patches.divert(owner, name, (process) => {
       throw escape(process, route, call);
     });
-  forbid(dns, "lookup", "a socket", "DNS lookup");
-  forbid(net.Server.prototype, "listen", "a socket", "listen");
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
   for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
-  // After `process.exit(0)`, the test runner would report a pass, although the remaining seeds and checks never ran.
-  for (const name of ["exit", "abort", "kill"]) forbid(globalThis.process, name, "the real process", `process.${name}`);
-  for (const name of functionsOf(fs.promises)) forbid(fs.promises, name, "a file", name);
-  for (const name of functionsOf(fs)) {
-    patches.divert(fs, name, (process, [fd], original) => {
-      // Standard output and standard error are harmless, and `patchOutput` has redirected them.
-      if (fd === 1 || fd === 2) return original();
-      if (TOOLING.test(callerOfPatch())) return outside(original);
-      throw escape(process, "a file", name);
-    });
+  for (const name of ["abort", "kill"]) forbid(globalThis.process, name, "the real process", `process.${name}`);
+  for (const owner of [fs, fs.promises]) {
+    for (const name of functionsOf(owner).filter((each) => !READS.test(each))) {
+      patches.divert(owner, name, (process, [fd, flags], original) => {
+        // Standard output and standard error are harmless, and `patchOutput` has redirected them.
+        if (fd === 1 || fd === 2 || (/^open(Sync)?$/.test(name) && isReadOnly(flags))) return original();
+        if (TOOLING.test(callerOfPatch())) return outside(original);
+        throw escape(process, "a file", name);
+      });
+    }
   }
   // A socket may have been opened before the simulation, for example by a connection pool.
   patches.divert(net.Socket.prototype, "write", (process, _, original, socket) => {
     const { _handle: handle } = socket as { readonly _handle?: Handle | null };
     if (handle === null || handle === undefined || unconnected.has(handle._parent ?? handle)) return original();
-    throw escape(process, "a socket", "write");
+    throw escape(process, "an old connection", "write");
   });
 }
 
@@ -82,8 +85,8 @@ export function patchEscapes(patches: Patches): void {
 export function checkResource(process: AppProcess, type: string, resource: object): void {
   if (type === "TCPWRAP" || type === "PIPEWRAP") {
     // Creating a socket is harmless, and fakes such as nock do so. They then replace these methods with their own.
-    const connect = (): never => {
-      throw escape(process, "a socket", "connect");
+    const connect = (_request: unknown, _address: unknown, port: unknown): never => {
+      throw escape(process, "a socket", typeof port === "number" ? `connect to port ${port}` : "connect");
     };
     unconnected.add(Object.assign(resource, { connect, connect6: connect }));
   }
@@ -103,6 +106,12 @@ export function escape(process: AppProcess, route: Route, call: string): EscapeE
 /** Returns the names of a module's public functions, without its classes. */
 export function functionsOf(module: object): readonly string[] {
   return Object.keys(module).filter((name) => /^[a-z]/.test(name));
+}
+
+function isReadOnly(flags: unknown): boolean {
+  const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
+  if (typeof flags === "number") return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) === 0;
+  return typeof flags !== "string" || !/[wa+]/.test(flags);
 }
 
 /** Returns the stack frame that called a patched function. */

@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 
 import type { TraceFile } from "@quorate/lab";
 
+import { withoutStarts } from "./modules.ts";
 import type { Line } from "./recording.ts";
 import type { Outcome } from "./run.ts";
 import { TEST } from "./world.ts";
@@ -15,13 +16,13 @@ import { TEST } from "./world.ts";
  * The error message shortens a long timeline. It shows the last `LAST_LINES` lines, and `NEAR_FAULT` lines before and
  * after each fault.
  */
-const LAST_LINES = 30;
+const LAST_LINES = 60;
 const NEAR_FAULT = 6;
 
 /** The error with which `simulate` rejects. Its `cause` is the error that your code threw. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
-  /** Pass this as the `seed` option to repeat the failure. */
+  /** Put this into the environment variable `QUORATE_SEED` to repeat the failure. */
   readonly seed: number;
   /** The injected faults that are needed to reproduce the failure, each as a sentence. */
   declare readonly faults: readonly string[];
@@ -44,15 +45,26 @@ export class SimulationFailure extends Error {
 }
 
 const ID_ADVICE =
-  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed.";
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
 const STATE_ADVICE = `Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+
+type Replay = "same" | "similar" | "different" | "spoiled";
+
+const REPLAYS: Record<Replay, readonly string[]> = {
+  same: [],
+  similar: [`The seed failed in the same way when it was repeated, but its timing differed. ${STATE_ADVICE}`],
+  different: [`The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`],
+  spoiled: [
+    "A seed that passed earlier now fails too, so a run has left something behind, such as a crashed host's transaction in a fake database. Create such state inside the test's function, or use the postgres option.",
+  ],
+};
 
 /**
  * Describes a failed run, and writes its trace if it has one.
  * @param faultsBefore - The number of faults before shrinking.
- * @param isRepeatable - Whether the seed failed in the same way each time.
+ * @param replay - What happened when the seed was run again.
  */
-export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: boolean): SimulationFailure {
+export function failureOf(outcome: Outcome, faultsBefore: number, replay: Replay): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
   const traceFile = outcome.trace.length === 0 ? undefined : writeTrace(outcome);
   const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
@@ -66,9 +78,8 @@ export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: 
     ...injected.map(({ text }) => indented(text)),
     "",
     ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
-    isRepeatable
-      ? `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`
-      : `The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`,
+    ...REPLAYS[replay],
+    `${replay === "same" ? "Repeat" : "Try to repeat"} it with QUORATE_SEED=${seed} in the environment.`,
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
   return new SimulationFailure(lines.join("\n"), outcome, traceFile);
@@ -80,7 +91,9 @@ export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: 
  */
 export function repetitionWarning(first: Outcome, second: Outcome): string | undefined {
   const hasTiming = first.schedule === second.schedule;
-  const difference = differenceOf(first, second, ({ atMs, node, text }) => (hasTiming ? text : `${atMs} ${node}`));
+  const difference = differenceOf(first, second, ({ atMs, node, text }) =>
+    hasTiming ? withoutStarts(text) : `${atMs} ${node}`,
+  );
   if (hasTiming && difference.length === 0) return undefined;
   const title = hasTiming
     ? `Seed ${first.seed} repeats its timing, but not all of its values, so a failure that depends on them may not repeat.`

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-import { simulate } from "../entries/testing.ts";
+import { io, simulate } from "../entries/testing.ts";
 
 const CALM = { seeds: 3, faults: [] } as const;
 
@@ -72,9 +72,16 @@ test("a request is not executed if its server restarts before it arrives", () =>
   simulate(CALM, async ({ host, network }) => {
     let executed = 0;
     const bank = host("bank", (self) => self.serve(() => Response.json(++executed)));
-    network.delay("test", 1000);
-    setTimeout(bank.restart, 100);
-    await assert.rejects(fetch("http://bank"));
+    const body = new ReadableStream({
+      async start(controller) {
+        // By now the connection is open.
+        await sleep(100);
+        network.delay("test", 1000);
+        setTimeout(bank.restart, 100);
+        controller.close();
+      },
+    });
+    await assert.rejects(fetch("http://bank", { method: "POST", body, duplex: "half" }));
     await sleep(2000);
     assert.equal(executed, 0);
   }));
@@ -94,13 +101,13 @@ test("a host that serves HTTP is crashed although its function has returned", as
   assert.ok(hasRestarted);
 });
 
-test("timers are exact again after calm", () =>
-  simulate({ seeds: 20, faults: ["late-timer"] }, async ({ calm }) => {
-    for (let i = 0; i < 10; i++) await sleep(1);
+test("I/O is quick again after calm", () =>
+  simulate({ seeds: 20, faults: ["slow-io"] }, async ({ calm }) => {
+    for (let i = 0; i < 10; i++) await io();
     calm();
     await sleep(10);
     const before = Date.now();
-    for (let i = 0; i < 10; i++) await sleep(1);
+    for (let i = 0; i < 10; i++) await io();
     assert.equal(Date.now() - before, 10);
   }));
 
@@ -135,8 +142,9 @@ test("a client that is cut off does not learn at once that its server has crashe
     network.isolate("bank");
     bank.crash();
     const before = Date.now();
+    setTimeout(network.heal, 10_000);
     await failed;
-    assert.equal(Date.now() - before, 10_000);
+    assert.equal(Math.floor((Date.now() - before) / 1000), 10);
   }));
 
 test("clocks no longer drift after calm", () =>

@@ -10,19 +10,22 @@ import { jumpText } from "./host-clock.ts";
 import { type FaultAction, TEST, type World } from "./world.ts";
 
 /** The kinds of faults that `simulate` can inject. */
-export type FaultKind = "delay" | "cut" | "pause" | "crash" | "kill-leader" | "clock" | "late-timer";
+export type FaultKind = "delay" | "cut" | "reset" | "pause" | "crash" | "kill-leader" | "clock" | "slow-io";
 
 interface Fault {
   readonly kind: FaultKind;
   readonly atMs: number;
   /**
-   * How long the fault lasts. After a crash, this is the time until the restart. Faults of clocks and timers last until
+   * How long the fault lasts. After a crash, this is the time until the restart. Faults of clocks and I/O last until
    * `calm`, so for them it is the size of the jump, or the longest lateness.
    */
   readonly forMs: number;
   /** The host or cluster node that the fault hits. `kill-leader` ignores it, and hits whichever node leads by then. */
   readonly node: NodeId;
-  /** Whether a delay or cut affects the messages from the node, those to it, or both. */
+  /**
+   * Whether a delay or cut affects the messages from the node, those to it, or both. A reset hits all of the
+   * host's connections if this is `both`, and otherwise the one that it used last.
+   */
   readonly way: "from" | "to" | "both";
   /** What a `clock` fault does. */
   readonly change?: (typeof CLOCK_CHANGES)[number];
@@ -105,11 +108,13 @@ export class Faults {
    * some of the kinds, because faults mask each other (swarm testing, Groce et al. 2012).
    */
   injectRandomly(kinds: readonly FaultKind[]): void {
-    const disrupt = this.randomDisruptions(kinds.filter((kind) => !isOfTime(kind)));
+    const disrupt = this.randomDisruptions(kinds.filter((kind) => !isOfTime(kind) && kind !== "reset"));
+    const reset = kinds.includes("reset") ? this.randomResets() : undefined;
     const mistime = this.randomTimeFaults(kinds.filter(isOfTime));
     this.afterStep = (host) => {
       disrupt(host);
       mistime(host);
+      reset?.(host);
     };
   }
 
@@ -136,7 +141,7 @@ export class Faults {
     };
   }
 
-  /** Faults of clocks and timers interrupt nothing, so they come in addition to the others, and in half of the seeds. */
+  /** Faults of clocks and I/O interrupt nothing, so they come in addition to the others, and in half of the seeds. */
   private randomTimeFaults(allowed: readonly FaultKind[]): (host: NodeId) => void {
     const { world } = this;
     const random = world.random("time faults");
@@ -154,6 +159,18 @@ export class Faults {
         way: "both",
         change: pick(random, CLOCK_CHANGES),
       });
+    };
+  }
+
+  /** Resets come in addition to the other faults, so that a test without sockets spends none of its faults on them. */
+  private randomResets(): (host: NodeId) => void {
+    const { world } = this;
+    const random = world.random("resets");
+    const intensity = pick(random, [0, 1, 2, 4]);
+    let steps = intensity * pick(random, [2, 16, 64]) + 1;
+    return (node) => {
+      if (world.node(node).process!.tcp.ends.size === 0 || !random.chance(intensity, steps++)) return;
+      this.schedule({ kind: "reset", atMs: world.now + 1, forMs: 0, node, way: pick(random, WAYS) });
     };
   }
 
@@ -192,6 +209,7 @@ export class Faults {
       const anchor = { host, step, afterMs: fault.atMs - atMs };
       const listed = { fault, number: ++this.begun, anchor };
       if (fault.kind === "delay") this.delay(listed);
+      else if (fault.kind === "reset") this.reset(listed);
       else if (isOfTime(fault.kind)) this.mistime(listed);
       else this.disrupt(listed);
     });
@@ -215,6 +233,18 @@ export class Faults {
     });
   }
 
+  private reset(listed: Listed): void {
+    const { node, way } = listed.fault;
+    const all = this.world.nodes.get(node)?.process?.tcp.ends ?? [];
+    // A connection within one host does not cross the network.
+    const ends = [...all].filter(({ peer }) => peer.host !== node).slice(way === "both" ? 0 : -1);
+    if (ends.length === 0) return;
+    const text = ends.length > 1 ? "connections are reset" : `connection to ${ends[0]!.peer.host} is reset`;
+    this.record(listed, `${node}'s ${text}`);
+    this.world.note(node, `its ${text}`, "fault");
+    for (const end of ends) end.break();
+  }
+
   private mistime(listed: Listed): void {
     const { fault } = listed;
     const { kind, node, forMs, change } = fault;
@@ -222,10 +252,10 @@ export class Faults {
     const clock = host?.clock;
     if (clock === undefined) return;
     let text: string;
-    if (kind === "late-timer") {
+    if (kind === "slow-io") {
       if (clock.latenessMs > 0) return;
       clock.latenessMs = forMs;
-      text = `sleeps of 1 ms begin to take up to ${forMs} ms longer`;
+      text = `calls of io() begin to take up to ${forMs} ms longer`;
     } else if (host?.tolerates?.("clock") !== true) return;
     else if (change === "slow") {
       clock.drift(-DRIFT_PERMILLE);
@@ -311,13 +341,15 @@ export class Faults {
   }
 
   private record(listed: Listed, text: string): void {
+    const { world } = this;
+    world.disturbedUntilMs = Math.max(world.disturbedUntilMs, world.now + listed.fault.forMs);
     // The capital letter matters: test runners take a line that begins with "at" for a stack frame, and hide it.
     this.injected.push({ ...listed, text: `At ${this.world.now} ms, ${text}` });
   }
 }
 
 function isOfTime(kind: FaultKind): boolean {
-  return kind === "clock" || kind === "late-timer";
+  return kind === "clock" || kind === "slow-io";
 }
 
 function pick<Item>(random: Random, items: readonly Item[]): Item {

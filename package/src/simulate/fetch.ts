@@ -4,21 +4,34 @@
  * We leave the global function alone, and replace the layer below it: the dispatcher, which opens connections. So a
  * fake `fetch` keeps working, a library that saved the real one is simulated too, and redirects, signals and errors
  * behave exactly as in production.
+ *
+ * Our dispatcher sends each request with `node:http`, on a simulated connection of its own. Node's dispatcher cannot do
+ * that job, because all its connections share one timer, which would belong to whichever host happened to start it.
  */
 
+import http from "node:http";
+import net from "node:net";
 import { performance } from "node:perf_hooks";
 
-import { AppHost } from "./app-host.ts";
+import { messageOf } from "@quorate/kernel";
+
 import { type AppProcess, currentProcess } from "./app-process.ts";
 import { escape } from "./escapes.ts";
-import { Exchange, type Receiver } from "./http.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
+import { attach } from "./socket-stream.ts";
+import { route } from "./sockets.ts";
+
+/** How long Node's `fetch` waits for a connection, and for a server that sends nothing. */
+const CONNECT_MS = 10_000;
+const SILENCE_MS = 300_000;
 
 /** A request, as `fetch` passes it to the dispatcher. */
 interface Dispatched {
   readonly origin: string | URL;
   readonly path: string;
   readonly method: string;
+  /** The protocol to switch to. Node's `WebSocket` sets it. */
+  readonly upgrade?: string | null;
   readonly headers: Record<string, string>;
   readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | string | Uint8Array | null | undefined;
 }
@@ -27,6 +40,7 @@ interface Dispatched {
 interface OldHandler {
   onConnect(abort: (reason: unknown) => void): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, statusText: string): void;
+  onUpgrade(status: number, headers: Buffer[], socket: net.Socket): void;
   onData(chunk: Buffer): void;
   onComplete(trailers: Buffer[]): void;
   onError(error: unknown): void;
@@ -36,6 +50,7 @@ interface OldHandler {
 interface NewHandler {
   onRequestStart(controller: object, context: object): void;
   onResponseStart(controller: object, status: number, headers: object, statusText: string): void;
+  onRequestUpgrade(controller: object, status: number, headers: object, socket: net.Socket): void;
   onResponseData(controller: object, chunk: Buffer): void;
   onResponseEnd(controller: object, trailers: object): void;
   onResponseError(controller: object, error: unknown): void;
@@ -51,43 +66,77 @@ export function patchFetch(patches: Patches): void {
     if (typeof dispatcher !== "object" || dispatcher === null) continue;
     patches.divert(dispatcher, "dispatch", (process, [options, handler], original) => {
       const request = options as Dispatched;
-      const url = new URL(request.origin).origin + request.path;
-      const { hostname } = new URL(url);
-      for (const [name, node] of process.world.nodes) {
-        if (node instanceof AppHost && name.toLowerCase() === hostname)
-          return dispatch(process, node, url, request, handler as OldHandler | NewHandler);
+      const url = new URL(new URL(request.origin).origin + request.path);
+      const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
+      const host = route(process, url.hostname, port);
+      if (host !== undefined) {
+        const socket = attach(process, new net.Socket(), process.tcp.connect(host, port));
+        return dispatch(process, socket, url, request, handler as OldHandler | NewHandler);
       }
       // undici's `MockAgent` is a fake, like a replaced `fetch`.
       if ("isMockActive" in dispatcher) return original();
-      throw escape(process, "a socket", `fetch ${url}`);
+      throw escape(process, "a socket", `fetch ${url.href}`);
     });
   }
 }
 
 function dispatch(
   process: AppProcess,
-  host: AppHost<unknown>,
-  url: string,
-  { method, headers, body }: Dispatched,
+  socket: net.Socket,
+  url: URL,
+  dispatched: Dispatched,
   handler: OldHandler | NewHandler,
 ): boolean {
-  const abort = (reason: unknown): void => {
-    // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does it.
-    if (currentProcess() !== undefined) exchange.fail(reason);
+  const { method, path, body, upgrade } = dispatched;
+  const headers = {
+    ...dispatched.headers,
+    host: url.host,
+    // There is no TLS, so the server sees what it would see behind a proxy that terminates TLS.
+    ...(url.protocol === "https:" && { "x-forwarded-proto": "https" }),
+    ...(upgrade && { connection: "upgrade", upgrade }),
   };
-  const { begin, ...receiver } =
-    "onRequestStart" in handler ? newReceiver(handler, abort) : oldReceiver(handler, abort);
-  const exchange = new Exchange(process, `${method} ${url}`, {
-    ...receiver,
-    end() {
+  const request = http.request({ method, path, headers, createConnection: () => socket });
+  let isOver = false;
+  const fail = (error: unknown): void => {
+    // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does it.
+    if (isOver || currentProcess() === undefined) return;
+    isOver = true;
+    process.world.note(process.name, `gives up ${method} ${url.href}: ${messageOf(error)}`);
+    request.destroy();
+    receiver.fail(error);
+  };
+  const failWith = (code: string, message: string): void => fail(Object.assign(new Error(message), { code }));
+  const onError = (error: Error): void =>
+    "syscall" in error ? fail(error) : failWith("UND_ERR_SOCKET", "other side closed");
+  const receiver = "onRequestStart" in handler ? newReceiver(handler, fail) : oldReceiver(handler, fail);
+  socket.setTimeout(CONNECT_MS).once("connect", () => socket.setTimeout(SILENCE_MS));
+  socket.on("timeout", () => {
+    if (socket.connecting) failWith("UND_ERR_CONNECT_TIMEOUT", `no connection to ${url.host} within 10 s`);
+    else
+      failWith(
+        `UND_ERR_${socket.bytesRead === 0 ? "HEADERS" : "BODY"}_TIMEOUT`,
+        `${url.host} has sent nothing for 300 s`,
+      );
+  });
+  request.on("error", onError).on("upgrade", (response, _, rest) => {
+    isOver = true;
+    socket.setTimeout(0).unshift(rest);
+    receiver.upgrade(response, socket);
+  });
+  request.on("response", (response) => {
+    receiver.head(response);
+    response.on("error", onError).on("data", (chunk: Buffer) => isOver || receiver.data(chunk));
+    response.on("end", () => {
+      if (isOver) return;
+      isOver = true;
       // Node records the timing of each request, and starts an immediate once it holds 250 records. That would be an
       // extra step of some host, which depends on earlier runs.
       performance.clearResourceTimings();
       receiver.end();
-    },
+    });
   });
-  begin();
-  bytesOf(body).then((bytes) => exchange.send(host.server, { url, method, headers, body: bytes }), abort);
+  receiver.begin();
+  bytesOf(body).then((bytes) => request.end(bytes), fail);
   return true;
 }
 
@@ -98,25 +147,39 @@ async function bytesOf(body: Dispatched["body"]): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-type Starting = Receiver & { readonly begin: () => void };
+/** What both kinds of handler have in common. */
+interface Receiver {
+  readonly begin: () => void;
+  readonly head: (response: http.IncomingMessage) => void;
+  readonly upgrade: (response: http.IncomingMessage, socket: net.Socket) => void;
+  readonly data: (chunk: Buffer) => void;
+  readonly end: () => void;
+  readonly fail: (error: unknown) => void;
+}
 
-function oldReceiver(handler: OldHandler, abort: (reason: unknown) => void): Starting {
+function oldReceiver(handler: OldHandler, abort: (reason: unknown) => void): Receiver {
   return {
     begin: () => handler.onConnect(abort),
-    head: ({ status, headers, statusText }) => handler.onHeaders(status, rawHeaders(headers), () => {}, statusText),
+    head: (response) =>
+      handler.onHeaders(response.statusCode!, rawHeaders(response), () => {}, response.statusMessage!),
+    upgrade: (response, socket) => handler.onUpgrade(response.statusCode!, rawHeaders(response), socket),
     data: (chunk) => handler.onData(chunk),
     end: () => handler.onComplete([]),
     fail: (error) => handler.onError(error),
   };
 }
 
-function newReceiver(handler: NewHandler, abort: (reason: unknown) => void): Starting {
+function newReceiver(handler: NewHandler, abort: (reason: unknown) => void): Receiver {
   const controller = { abort, pause() {}, resume() {}, rawHeaders: [] as Buffer[] };
   return {
     begin: () => handler.onRequestStart(controller, {}),
-    head({ status, headers, statusText }) {
-      controller.rawHeaders = rawHeaders(headers);
-      handler.onResponseStart(controller, status, Object.fromEntries(headers), statusText);
+    head(response) {
+      controller.rawHeaders = rawHeaders(response);
+      handler.onResponseStart(controller, response.statusCode!, response.headers, response.statusMessage!);
+    },
+    upgrade(response, socket) {
+      controller.rawHeaders = rawHeaders(response);
+      handler.onRequestUpgrade(controller, response.statusCode!, response.headers, socket);
     },
     data: (chunk) => handler.onResponseData(controller, chunk),
     end: () => handler.onResponseEnd(controller, {}),
@@ -124,6 +187,6 @@ function newReceiver(handler: NewHandler, abort: (reason: unknown) => void): Sta
   };
 }
 
-function rawHeaders(headers: Headers): Buffer[] {
-  return [...headers].flat().map((text) => Buffer.from(text, "latin1"));
+function rawHeaders(response: http.IncomingMessage): Buffer[] {
+  return response.rawHeaders.map((text) => Buffer.from(text, "latin1"));
 }

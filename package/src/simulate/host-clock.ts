@@ -8,7 +8,7 @@ export class HostClock {
   faultMs = 0;
   /** The same for the test's own calls of `jumpClock`, which `calm` leaves in place. */
   testMs = 0;
-  /** The longest time by which a sleep of one millisecond ends late. */
+  /** The longest time by which a call of `io` ends late. */
   latenessMs = 0;
 
   private readonly time: { readonly now: number };
@@ -44,7 +44,7 @@ export class HostClock {
     this.driftPermille = permille;
   }
 
-  /** Ends the simulator's faults: the clock stops drifting, the date is right again, and timers are exact. */
+  /** Ends the simulator's faults: the clock stops drifting, the date is right again, and I/O is quick. */
   repair(): void {
     this.drift(0);
     this.faultMs = this.time.now - this.monotonicMs;

@@ -50,9 +50,16 @@ export interface Self {
 export interface HostOptions {
   /**
    * Whether the simulator never crashes or pauses this host by itself, and leaves its clock right. Its messages are
-   * still delayed and lost, and its sleeps of one millisecond may take longer.
+   * still delayed and lost, and its calls of `io` may take longer.
    */
   readonly reliable?: boolean | undefined;
+  /** Variables that this host finds in `process.env`, in addition to those of the test. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  /**
+   * For a host with an entry file: the packages that each start loads anew, like the application's own modules. Name
+   * those that keep global state, such as `prom-client`. All other packages are shared.
+   */
+  readonly ownPackages?: readonly string[] | undefined;
 }
 
 /**
@@ -68,7 +75,10 @@ export interface HostOptions {
  */
 export interface Host<Result = unknown> {
   readonly name: string;
-  /** Resolves when the host's function has returned for the first time. It stays pending while the host is down. */
+  /**
+   * Resolves when the host's function, or the top-level code of its entry file, has ended for the first time. It stays
+   * pending while the host is down.
+   */
   readonly done: Promise<Result>;
   /** Freezes the host like a long garbage collection. Its timers and messages wait, while the clock keeps running. */
   readonly pause: () => void;
@@ -87,6 +97,7 @@ export interface Host<Result = unknown> {
  * network.cut("host1", "database");
  * network.isolate("host2");
  * network.delay("host3", 2000);
+ * network.reset("host1", "database");
  * network.heal();
  */
 export interface Network {
@@ -96,6 +107,39 @@ export interface Network {
   readonly isolate: (...names: string[]) => void;
   /** Holds back the messages that a host sends or is sent in the next `ms` milliseconds, until that time is over. */
   readonly delay: (name: string, ms: number) => void;
+  /** Resets the TCP connections between two hosts. Both get `ECONNRESET`, and the bytes on their way are lost. */
+  readonly reset: (one: string, other: string) => void;
   /** Repairs all links that the test has cut. */
   readonly heal: () => void;
+}
+
+/** The real PostgreSQL server for a simulation. */
+export interface PostgresOptions {
+  /**
+   * The server's address, with a role that may create databases. The simulation works in databases of its own, and
+   * drops them at its end. It does not change the database in this URL.
+   */
+  readonly url: string;
+  /**
+   * Creates the tables and rows with which each seed starts. It is SQL, or a function that gets the URL of an empty
+   * database. It runs once, outside of the simulation, so it may start your migration tool as a child process.
+   */
+  readonly setup?: string | ((url: string) => unknown) | undefined;
+}
+
+/**
+ * The database of a run. It stands behind the host named `postgres`.
+ * @example
+ * host("shop", "dist/server.js", { env: { DATABASE_URL: postgres.url } });
+ * const orders = await postgres.query("SELECT * FROM orders WHERE buyer = $1", ["ada"]);
+ */
+export interface SimulatedPostgres {
+  /** The address at which simulated hosts reach the database. */
+  readonly url: string;
+  /**
+   * Runs SQL in a transaction of its own, and resolves to the rows of the last statement. It bypasses the network and
+   * its faults, and takes no virtual time unless it has to wait for a lock.
+   * @throws the error of `pg` if the statement fails.
+   */
+  readonly query: <Row = Record<string, unknown>>(sql: string, values?: readonly unknown[]) => Promise<Row[]>;
 }

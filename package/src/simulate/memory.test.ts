@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import http from "node:http";
 import { test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import v8 from "node:v8";
@@ -20,6 +21,16 @@ const LEFTOVERS: Record<string, (held: object[], context: TestContext) => unknow
   "a listener on AbortSignal.timeout": (held) =>
     AbortSignal.timeout(60_000).addEventListener("abort", () => held.pop()),
   "a reference to an AbortSignal.timeout": (held) => held.push(AbortSignal.timeout(60_000)),
+  "an open HTTP request": (held) =>
+    new Promise((resolve) => {
+      http.createServer((_, response) => response.write(String(held.length))).listen(80);
+      http.get("http://worker", resolve);
+    }),
+  "an idle connection in the global agent": (held) => {
+    http.createServer((_, response) => response.end(String(held.length))).listen(80);
+    http.get("http://worker", (response) => response.resume());
+    return sleep(100);
+  },
   "an open live map": (held, { cluster }) => cluster.connect().live("a/", () => held.pop()),
 };
 

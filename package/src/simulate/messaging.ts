@@ -7,18 +7,7 @@ import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/c
 import type { AppProcess } from "./app-process.ts";
 import type { Handler, Self } from "./interfaces.ts";
 
-export type Envelope = Letter | HttpEnvelope;
-
-/** A request or a piece of a response. Only the process `to` gets it, because a restart closes all connections. */
-interface HttpEnvelope {
-  readonly type: "http";
-  /** A description for the trace. */
-  readonly body: string;
-  readonly to: AppProcess;
-  readonly deliver: () => void;
-}
-
-interface Letter {
+export interface Envelope {
   readonly type: "message" | "call" | "reply";
   readonly body: unknown;
   /** Identifies a call and its reply. It is an object, so that no call after a restart can have the same id. */
@@ -36,7 +25,7 @@ export class Messaging {
   private readonly process: AppProcess;
   private handler: Handler | undefined;
   /** The messages that arrived before the host set its handler. */
-  private readonly early: [from: string, envelope: Letter][] = [];
+  private readonly early: [from: string, envelope: Envelope][] = [];
 
   constructor(process: AppProcess) {
     this.process = process;
@@ -96,7 +85,7 @@ export class Messaging {
     });
   }
 
-  private post(to: string, envelope: Letter): void {
+  private post(to: string, envelope: Envelope): void {
     const { world, name, isAlive } = this.process;
     if (!isAlive) return;
     if (world.node(to).tolerates === undefined)
@@ -111,7 +100,6 @@ export class Messaging {
 
   private receive(from: string, envelope: Envelope): void {
     const { process, handler } = this;
-    if (envelope.type === "http") return envelope.to === process ? envelope.deliver() : undefined;
     const { type, body, call } = envelope;
     if (type === "reply" && call?.caller !== process) return;
     if (type !== "reply" && handler === undefined) return void this.early.push([from, envelope]);
@@ -127,8 +115,7 @@ export class Messaging {
 }
 
 /** Formats the content of a message on one line. */
-export function bodyText({ type, body }: Envelope): string {
-  if (type === "http") return body;
+export function bodyText({ body }: Envelope): string {
   const options = { breakLength: Infinity, compact: true, maxArrayLength: 8, maxStringLength: 80 };
   return inspect(body, options).split("\n")[0]!;
 }

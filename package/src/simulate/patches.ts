@@ -32,14 +32,14 @@ export class Patches {
     this.set(owner, name, diverted);
   }
 
-  /** Changes a property's value for code on simulated hosts. */
+  /** Changes a property's value for code on those simulated hosts for which `simulated` returns one. */
   divertValue(owner: object, name: string, simulated: (process: AppProcess) => unknown): void {
-    const original: unknown = Reflect.get(owner, name);
+    let real: unknown = Reflect.get(owner, name);
     const get = (): unknown => {
       const process = currentProcess();
-      return process === undefined ? original : simulated(process);
+      return (process && simulated(process)) ?? real;
     };
-    this.define(owner, name, { get });
+    this.define(owner, name, { get, set: (value) => (real = value) });
   }
 
   set(owner: object, name: string | symbol, value: unknown): void {

@@ -27,7 +27,7 @@ export class Trace {
     this.formatOf = formatOf;
     const format = (): AnyFormat => this.formatOf(this.node);
     const delegating: AnyFormat = {
-      message: (message) => format().message(message),
+      message: (message) => (typeof message === "string" ? message : format().message(message)),
       record: (record) => format().record(record),
       request: (request) => format().request(request),
       response: (response) => format().response(response),

@@ -13,6 +13,8 @@ import { type Detail, TEST, World } from "./world.ts";
 export interface Scenario {
   readonly kinds: readonly FaultKind[];
   readonly timeLimitMs: number;
+  /** Restores what an earlier run has changed outside of this process. */
+  readonly reset: () => Promise<void> | undefined;
   readonly main: (world: World, faults: Faults, self: Self) => unknown;
 }
 
@@ -39,6 +41,7 @@ export async function runOnce(
   listed?: readonly Listed[],
   timing: Timing = "time",
 ): Promise<Outcome> {
+  await scenario.reset();
   const world = new World(seed, detail);
   const faults = new Faults(world);
   if (listed === undefined) faults.injectRandomly(scenario.kinds);

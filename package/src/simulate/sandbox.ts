@@ -5,7 +5,6 @@
 
 import { createHook } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
-import os from "node:os";
 
 import { KEPT_STORAGE } from "@quorate/calls";
 
@@ -13,11 +12,17 @@ import { patchAbortSignals } from "./abort-signals.ts";
 import { currentProcess, outside, running, stopTracking } from "./app-process.ts";
 import { checkResource, patchEscapes } from "./escapes.ts";
 import { patchFetch } from "./fetch.ts";
+import { patchModules } from "./modules.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
-import { adoptCryptoJob, adoptZlib, awaitAddon, isOfAddon, patchThreadPool } from "./thread-pool.ts";
+import { patchSockets } from "./sockets.ts";
+import { adoptCryptoJob, adoptZlib, awaitCallback, isOfAddon, patchThreadPool } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
+import { patchProcess } from "./virtual-process.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
+
+/** The types of Node's async resources for operations on files. */
+const FILE_REQUEST = /^(FSREQ|FILEHANDLECLOSEREQ)/;
 
 const patches = new Patches();
 /** The number of simulations in progress. Concurrent tests share the patches, and the last one removes them. */
@@ -49,20 +54,21 @@ function install(): void {
   patchOutput(patches);
   patchEscapes(patches);
   patchFetch(patches);
-  patches.divert(os, "hostname", ({ name }) => name);
-  for (const each of new Set([process, mainGlobal.process])) patches.divertValue(each, "pid", ({ pid }) => pid);
+  patchSockets(patches);
+  patchModules(patches);
+  patchProcess(patches);
   catchStrayErrors();
   // This lets named imports, as in `import { readFile } from "node:fs"`, see the patches.
   syncBuiltinESMExports();
   const hook = createHook({
     init(asyncId, type, _trigger, resource) {
-      const process = type === "PROMISE" ? undefined : currentProcess();
+      const process = type === "PROMISE" || type === "TickObject" ? undefined : currentProcess();
       if (process === undefined) return;
       if (type === "Timeout") adoptTimeout(process, resource);
       else if (type === "Immediate") adoptImmediate(process, resource);
       else if (type === "ZLIB") adoptZlib(resource);
       else if (type.endsWith("REQUEST") && !type.startsWith("HTTP")) adoptCryptoJob(process, resource);
-      else if (isOfAddon(type, resource)) awaitAddon(process, asyncId, type);
+      else if (FILE_REQUEST.test(type) || isOfAddon(type, resource)) awaitCallback(process, asyncId, type);
       else checkResource(process, type, resource);
     },
   }).enable();

@@ -6,6 +6,7 @@
  */
 
 import type { Listed } from "./faults.ts";
+import { withoutStarts } from "./modules.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
@@ -60,5 +61,5 @@ export function signatureOf({ failure }: Outcome): string | undefined {
   if (failure === undefined) return undefined;
   const { name, stack } = Object(failure.error) as Partial<Error>;
   const frame = stack?.split("\n").find((line) => /^\s+at (?!.*node:)/.test(line));
-  return frame === undefined ? String(failure.error) : `${name} ${frame}`;
+  return frame === undefined ? String(failure.error) : `${name} ${withoutStarts(frame)}`;
 }

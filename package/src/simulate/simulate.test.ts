@@ -8,6 +8,7 @@ import net from "node:net";
 import path from "node:path";
 import { test } from "node:test";
 import { setInterval as ticks, setTimeout as sleep } from "node:timers/promises";
+import tls from "node:tls";
 import { promisify } from "node:util";
 
 import type { TraceFile } from "@quorate/lab";
@@ -264,11 +265,14 @@ for (const [name, body] of Object.entries<() => unknown>({
 
 for (const [route, escape] of [
   ["a socket", () => net.connect(1, "127.0.0.1")],
-  ["a socket", () => net.createServer().listen(0)],
+  ["a socket", () => net.createServer().listen("/no/such.sock")],
   ["a socket", () => fetch("http://127.0.0.1:81")],
-  ["a file", () => readFileSync(import.meta.filename)],
-  ["a file", () => readFile(import.meta.filename)],
-  ["a file", () => saved.stat(import.meta.filename, () => {})],
+  ["a file", () => fs.writeFileSync("/no/such", "")],
+  ["a file", () => fs.promises.open("/no/such", "r+")],
+  ["a file", () => fs.openSync("/no/such", fs.constants.O_WRONLY)],
+  ["a file", () => fs.promises.rm("/no/such")],
+  ["TLS", () => tls.connect(443, "test")],
+  ["TLS", () => tls.createServer().listen(443)],
   ["a socket", () => net.connect(1, "localhost")],
   ["a socket", () => net.connect("/no/such.sock")],
   ["a child process", () => spawn("true")],
@@ -294,6 +298,20 @@ test("a run that differs when it is repeated is reported, whether it passes or f
   assert.match(String(mock.calls[0]?.arguments[0]), /ran differently[^]*run 2\n.*run 3/);
   const failing = await failureOf(CALM, () => assert.notEqual(++runs, 6));
   assert.match(failing.error.message, /^Seed 2 failed[^]*AssertionError[^]*ran differently when it was repeated/);
+});
+
+test("a host can read files in every way, which takes no virtual time", () => {
+  const file = import.meta.filename;
+  const content = readFileSync(file);
+  return simulate(CALM, async () => {
+    setInterval(() => {}, 1);
+    assert.deepEqual(readFileSync(file), content);
+    assert.deepEqual(await readFile(file), content);
+    assert.deepEqual(Buffer.concat(await fs.createReadStream(file).toArray()), content);
+    assert.equal((await promisify(saved.stat)(file)).size, content.length);
+    await assert.rejects(readFile("/no/such"), { code: "ENOENT" });
+    assert.equal(performance.now(), 1);
+  });
 });
 
 test("a run that cannot end says why", async () => {

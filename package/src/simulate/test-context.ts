@@ -6,7 +6,8 @@ import { AppHost } from "./app-host.ts";
 import { outside } from "./app-process.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { Faults } from "./faults.ts";
-import type { Host, HostOptions, Network, Self } from "./interfaces.ts";
+import type { Host, HostOptions, Network, Self, SimulatedPostgres } from "./interfaces.ts";
+import { entryFile } from "./modules.ts";
 import type { FaultAction, World } from "./world.ts";
 
 /**
@@ -26,19 +27,24 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   readonly network: Network;
   /** A Quorate cluster for the hosts to connect to. It starts when the test first uses this property. */
   readonly cluster: SimulatedCluster;
-  /** Starts a host that runs `main`. If the simulator crashes the host, it runs `main` again a little later. */
-  readonly host: <Result>(
+  /** The database, if `simulate` was given the `postgres` option. */
+  readonly postgres: SimulatedPostgres;
+  /**
+   * Starts a host that runs `main`, which is a function, or the path or URL of an entry file. If the simulator crashes
+   * the host, it runs `main` again a little later. With a file, each start has its own copy of the application's modules.
+   */
+  readonly host: <Result = void>(
     name: string,
-    main: (self: Self) => Result | Promise<Result>,
+    main: ((self: Self) => Result | Promise<Result>) | string | URL,
     options?: HostOptions,
   ) => Host<Result>;
   /**
    * Starts `count` hosts named `host1`, `host2` and so on, and resolves to their results once all have returned. It
    * never rejects, because an error on any host ends the run.
    */
-  readonly hosts: <Result>(
+  readonly hosts: <Result = void>(
     count: number,
-    main: (self: Self) => Result | Promise<Result>,
+    main: ((self: Self) => Result | Promise<Result>) | string | URL,
     options?: HostOptions,
   ) => Promise<Result[]>;
   /**
@@ -48,21 +54,29 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   readonly calm: () => void;
 }
 
-export function createContext(world: World, faults: Faults, self: Self, nodes: number): TestContext {
+export function createContext(
+  world: World,
+  faults: Faults,
+  self: Self,
+  nodes: number,
+  postgres: SimulatedPostgres | undefined,
+): TestContext {
   let cluster: SimulatedCluster | undefined;
   let numbered = 0;
   function start<Result>(
     name: string,
     index: number,
-    main: (self: Self) => Result | Promise<Result>,
+    main: ((self: Self) => Result | Promise<Result>) | string | URL,
     options: HostOptions = {},
   ): Host<Result> {
-    checkOptionNames(options, { reliable: true });
-    if (typeof name !== "string" || name === "" || typeof main !== "function")
-      throw new TypeError('a host needs a name and a function, as in host("worker", work)');
-    if (typeof (options.reliable ?? false) !== "boolean") throw new TypeError("reliable must be true or false");
-    const isReliable = options.reliable === true;
-    return outside(() => new AppHost(world, { name, index, main, isReliable }).handle);
+    const isFile = typeof main === "string" || main instanceof URL;
+    if (typeof name !== "string" || name === "" || (typeof main !== "function" && !isFile))
+      throw new TypeError('a host needs a name, and a function or an entry file, as in host("worker", work)');
+    checkHostOptions(options, isFile);
+    const { reliable: isReliable = false, ...rest } = options;
+    return outside(
+      () => new AppHost(world, { ...rest, name, index, isReliable, main: isFile ? entryFile(main) : main }).handle,
+    );
   }
   const { name: _name, index: _index, ...messaging } = self;
   return {
@@ -71,6 +85,11 @@ export function createContext(world: World, faults: Faults, self: Self, nodes: n
     network: createNetwork(world),
     get cluster() {
       return (cluster ??= new SimulatedCluster(world, nodes));
+    },
+    get postgres() {
+      if (postgres === undefined)
+        throw new TypeError("to use postgres, pass simulate the option postgres: { url, setup }");
+      return postgres;
     },
     host: (name, main, options) => start(name, 0, main, options),
     hosts(count, main, options) {
@@ -81,6 +100,17 @@ export function createContext(world: World, faults: Faults, self: Self, nodes: n
     },
     calm: () => outside(() => faults.calm()),
   };
+}
+
+function checkHostOptions(options: HostOptions, isFile: boolean): void {
+  checkOptionNames(options, { reliable: true, env: true, ownPackages: true });
+  const { reliable = false, env = {}, ownPackages } = options;
+  const hasStrings = (values: object): boolean => Object.values(values).every((value) => typeof value === "string");
+  if (typeof reliable !== "boolean") throw new TypeError("reliable must be true or false");
+  if (typeof env !== "object" || !hasStrings(env))
+    throw new TypeError("env must be an object whose values are strings");
+  if (ownPackages !== undefined && !(isFile && Array.isArray(ownPackages) && hasStrings(ownPackages)))
+    throw new TypeError("ownPackages must be an array of names, and needs a host with an entry file");
 }
 
 function createNetwork(world: World): Network {
@@ -96,8 +126,15 @@ function createNetwork(world: World): Network {
     isolate: (...names) => act(names, { type: "partition", side: names, way: "both" }),
     delay(name, ms) {
       if (!(ms >= 0 && ms < Infinity)) throw new RangeError(`cannot delay messages by ${ms} ms`);
-      world.node(name);
-      world.perform({ type: "clog", node: name, ms: Math.ceil(ms) });
+      act([name], { type: "clog", node: name, ms: Math.ceil(ms) });
+    },
+    reset(one, other) {
+      const [process, peer] = [world.node(one).process, world.node(other).process];
+      if (process === undefined || peer === undefined)
+        throw new TypeError("connections to the cluster cannot be reset; cut them instead");
+      world.disturbedUntilMs = Infinity;
+      world.note(one, `its connections to ${other} are reset`, "fault");
+      for (const end of process.tcp.ends) if (end.peer.host === other) end.break();
     },
     heal: () => act([], { type: "heal" }),
   };

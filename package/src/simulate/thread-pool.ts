@@ -24,8 +24,8 @@ interface ZlibHandle {
   readonly writeSync: Callback;
 }
 
-/** How long virtual time waits for the work of a native addon, in real milliseconds. */
-const ADDON_MS = 30_000;
+/** How long virtual time waits for a file or a native addon, in real milliseconds. */
+const CALLBACK_MS = 30_000;
 
 /** Takes over the functions that return a promise for work on other threads. */
 export function patchThreadPool(patches: Patches): void {
@@ -67,14 +67,14 @@ export function adoptCryptoJob(process: AppProcess, job: object): void {
 
 /** Whether a native addon has created this resource. Node's other types are in capitals, and scripts use `AsyncResource`. */
 export function isOfAddon(type: string, resource: object): boolean {
-  return type !== "TickObject" && /[a-z]/.test(type) && !(resource instanceof AsyncResource);
+  return /[a-z]/.test(type) && !(resource instanceof AsyncResource);
 }
 
 /**
- * Stops virtual time until an addon, such as bcrypt, has called back with the result of its work. We cannot reach its
- * callback, so unlike Node's own results, this one is not held back for a step of its host.
+ * Stops virtual time until a file has been read, or until an addon such as bcrypt has done its work. We cannot reach
+ * the callback, so unlike the results of `node:crypto`, this one is not held back for a step of its host.
  */
-export function awaitAddon(process: AppProcess, asyncId: number, type: string): void {
+export function awaitCallback(process: AppProcess, asyncId: number, type: string): void {
   const finished = new Promise<void>((resolve) => {
     const end = (id: number): void => {
       if (id !== asyncId) return;
@@ -83,13 +83,13 @@ export function awaitAddon(process: AppProcess, asyncId: number, type: string): 
       resolve();
     };
     const giveUp = (): void => {
-      escape(process, "another thread", `the native addon's ${type}`);
+      escape(process, "another thread", `${type} has not ended within ${CALLBACK_MS} ms`);
       end(asyncId);
     };
     // Newer versions of Node call an addon's callback without the async context in which its work began.
     const before = (id: number): void => (id === asyncId ? running.enterWith(process) : undefined);
     const hook = createHook({ before, after: end, destroy: end }).enable();
-    const timer = outside(() => setTimeout(giveUp, ADDON_MS));
+    const timer = outside(() => setTimeout(giveUp, CALLBACK_MS));
   });
   process.world.waitFor(finished);
 }

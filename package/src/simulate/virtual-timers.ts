@@ -45,20 +45,10 @@ const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** The real timers of each process, which we clear when it ends so that they do not keep Node running. */
 const postponed = new WeakMap<AppProcess, NodeTimeout[]>();
 const clearedImmediates = new WeakSet<object>();
-/** Set during a `setTimeout` that does not ask for 1 ms. Node turns 0 into 1, but such a wait keeps its order. */
-let isYielding = false;
 
 /** Lets simulated hosts use Node's timers, even if the test runner has replaced the global functions with fakes. */
 export function patchTimers(patches: Patches): void {
-  patches.divert(globalThis, "setTimeout", (_, args) => {
-    isYielding = args[1] !== 1;
-    try {
-      return Reflect.apply(real.setTimeout, undefined, args);
-    } finally {
-      isYielding = false;
-    }
-  });
-  const names = ["setInterval", "setImmediate", "clearTimeout", "clearInterval"] as const;
+  const names = ["setTimeout", "setInterval", "setImmediate", "clearTimeout", "clearInterval"] as const;
   for (const name of names) patches.divert(globalThis, name, (_, args) => Reflect.apply(real[name], undefined, args));
   patches.divert(globalThis, "clearImmediate", (_, [immediate]) => {
     if (typeof immediate === "object" && immediate !== null) clearedImmediates.add(immediate);
@@ -75,7 +65,6 @@ export function patchTimers(patches: Patches): void {
 export function adoptTimeout(process: AppProcess, resource: object): void {
   const timeout = resource as NodeTimeout;
   const delayMs = Math.trunc(timeout._idleTimeout);
-  const standsForIo = delayMs === 1 && !isYielding && isResolver(timeout._onTimeout);
   timeout._idleTimeout = LONGEST_DELAY_MS;
   const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   let cancel: (() => void) | undefined;
@@ -87,7 +76,7 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   };
   const arm = (): NodeTimeout => {
     cancel?.();
-    cancel = process.setTimer(delayMs + (standsForIo ? latenessOf(process) : 0), fire, isCleared);
+    cancel = process.setTimer(delayMs, fire, isCleared);
     return timeout;
   };
   timeout.refresh = arm;
@@ -95,23 +84,6 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   // A timer of a dead process is cleared as soon as Node has finished constructing it.
   else void Promise.resolve().then(() => real.clearTimeout(timeout));
   arm();
-}
-
-/**
- * Whether a timer's callback resolves a promise, as in every `sleep`. Only those functions are native and have no name.
- * A sleep of one millisecond is how a fake stands in for I/O, so it may take longer. All other timers keep Node's
- * order, because libraries rely on it.
- */
-function isResolver(callback: Callback): boolean {
-  return callback.name === "" && String(callback).endsWith("{ [native code] }");
-}
-
-/** Most I/O is quick, so that a task can take several steps while another one waits for a single slow call. */
-function latenessOf(process: AppProcess): number {
-  const { latenessMs } = process.clock;
-  if (latenessMs === 0) return 0;
-  const random = process.random("timers");
-  return random.chance(1, 3) ? 1 + random.below(latenessMs) : 0;
 }
 
 /** Takes over an `Immediate` that Node is constructing. Node will call a placeholder instead of the callback. */

@@ -11,6 +11,7 @@ import timers from "node:timers";
 import { type NodeId, type Process, Random, type Vocabulary } from "@quorate/kernel";
 import { type Action, actionText, Agenda, perform, Simulation, type Spectator } from "@quorate/lab";
 
+import type { AppProcess } from "./app-process.ts";
 import type { HostClock } from "./host-clock.ts";
 import { Latencies } from "./latencies.ts";
 import { type AnyFormat, type Line, Trace } from "./recording.ts";
@@ -29,6 +30,8 @@ export interface WorldNode {
   readonly isAsync?: boolean;
   /** Set for hosts only. */
   readonly clock?: HostClock;
+  /** Set for hosts only. It is the latest process, which may have crashed. */
+  readonly process?: AppProcess;
   /** Set for hosts only. It says whether the simulator may inject this fault by itself now. */
   tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }
@@ -61,11 +64,13 @@ export class World {
   /** The first thing that went wrong. It is wrapped, because JavaScript can also throw `undefined`. */
   failure: { readonly error: unknown; readonly node: NodeId | undefined } | undefined;
   isOver = false;
+  /** The time at which the last fault so far ends. We cannot know that for a fault that the test has caused. */
+  disturbedUntilMs = -1;
   /** The process id for the next start of a host. */
   nextPid = 1000;
   /** A hash of which process took a step at what time. Two runs with the same hash differ at most in their values. */
   schedule = 0;
-  /** Each function releases data that a connection to the cluster is holding back. */
+  /** Each function releases data that a connection is holding back. */
   readonly heldBack: Set<() => void> = new Set();
 
   /** Returns the cluster's leader, if the test has a cluster and the cluster has a leader. */
@@ -158,6 +163,7 @@ export class World {
 
   /** Returns how long a packet that is sent now takes, or `undefined` if the link is cut. */
   transitMs(from: NodeId, to: NodeId): number | undefined {
+    if (from === to) return 1;
     const opensAt = this.simulation.opensAt(from, to);
     if (opensAt === Infinity) return undefined;
     const { nodes } = this.simulation;
@@ -178,6 +184,7 @@ export class World {
 
   /** Performs a fault or a repair that the test has asked for. */
   act(action: FaultAction): void {
+    this.disturbedUntilMs = Infinity;
     if ("node" in action) this.onTestAction(action.node);
     if (action.type === "heal") this.testCuts = [];
     if (action.type === "sever" || action.type === "mend" || action.type === "partition") this.testCuts.push(action);
@@ -215,6 +222,21 @@ export class World {
     if (about !== "message") this.traceOn(node)?.noted(node, text);
   }
 
+  /** Draws a message on a connection into the trace. Returns the function to call when it arrives. */
+  traceMessage(from: NodeId, to: NodeId, text: string): () => void {
+    // The message counts as lost for as long as it has no delay.
+    const delays: number[] = [];
+    this.traceOn(from)?.sent(from, to, text, true, delays);
+    const { now: sentMs, steps: cause } = this.simulation;
+    return () => {
+      if (this.trace === undefined) return;
+      delays.push(this.now - sentMs);
+      this.simulation.steps++;
+      this.stepping = to;
+      this.trace.of(to).steps(to, "message", from, text, cause);
+    };
+  }
+
   /** Ends the run as a failure, unless it has already ended. */
   fail(error: unknown, node?: NodeId): void {
     if (!this.isOver) this.failure ??= { error, node };
@@ -241,11 +263,15 @@ export class World {
     return new Promise((resolve) => {
       let queued = 0;
       let isWaiting = false;
+      let batch = 1;
       const refill = (): void => {
-        for (; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+        batch = Math.min(batch + 1, IMMEDIATES_PER_TURN);
+        for (; queued < batch; queued++) realSetImmediate(turn);
       };
       const resume = (): void => {
         isWaiting = false;
+        // A wait wastes the rest of its batch, and a run that has waited will probably soon wait again.
+        batch = 1;
         refill();
       };
       const turn = (): void => {

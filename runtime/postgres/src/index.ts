@@ -1,2 +1,3 @@
 export { isPool, isPostgresUrl, type PostgresPool, type Server, serversAt, withLogin } from "./address.ts";
+export { loadDriver } from "./connection.ts";
 export { partStatements, schemaAdvice, type Tables } from "./tables.ts";

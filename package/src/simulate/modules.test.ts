@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import Module, { createRequire } from "node:module";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { simulate } from "../entries/testing.ts";
+import { type Body, failureOf } from "./failure.fixture.ts";
+
+const CALM = { seeds: 2, faults: [] } as const;
+const HAS_HOOKS = "registerHooks" in Module;
+const COUNTER = "let count = 0; module.exports = () => ++count;";
+const HTTP = 'process.getBuiltinModule("http")';
+
+/** Writes a project into a temporary folder, and returns the path of its first file. */
+function project(t: TestContext, files: Record<string, string>): string {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-entry-"));
+  t.after(() => fs.rmSync(directory, { recursive: true }));
+  for (const [name, code] of Object.entries(files)) {
+    fs.mkdirSync(path.dirname(path.join(directory, name)), { recursive: true });
+    fs.writeFileSync(path.join(directory, name), code);
+  }
+  return path.join(directory, Object.keys(files)[0]!);
+}
+
+const ask = async (host: string): Promise<string> => (await fetch(`http://${host}`)).text();
+
+for (const [file, header] of Object.entries({
+  "main.cjs": `const [own, named, shared] = ["./own.cjs", "named", "shared"].map((name) => require(name));
+    const lazy = () => require("./lazy.cjs")();
+    if (require.main === module)`,
+  "main.mjs": `import own from "./own.cjs"; import named from "named"; import shared from "shared";
+    const lazy = async () => (await import("./lazy.mjs")).next();
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+    if (process.argv[1] === import.meta.filename)`,
+})) {
+  test(
+    `each start of ${file} has its own modules, but shares packages`,
+    { skip: file === "main.mjs" && !HAS_HOOKS },
+    async (t) => {
+      const main = project(t, {
+        [file]: `${header} ${HTTP}.createServer(async (_, response) => {
+        shared();
+        response.end(process.env.WHO + own() + named() + (await lazy()));
+      }).listen(80);
+      process.once("SIGTERM", () => {});`,
+        "own.cjs": COUNTER,
+        "lazy.cjs": COUNTER,
+        "lazy.mjs": "let count = 0; export const next = () => ++count;",
+        "node_modules/named/index.js": COUNTER,
+        "node_modules/shared/index.js": COUNTER,
+      });
+      const count = (name: string) => (createRequire(main)(name) as () => number)();
+      const listeners = process.listenerCount("SIGTERM");
+      count("./own.cjs");
+      await simulate(CALM, async ({ host }) => {
+        const [a] = ["a", "b"].map((WHO) => host(WHO, main, { env: { WHO }, ownPackages: ["named"] }));
+        const before = count("shared");
+        assert.deepEqual([await ask("a"), await ask("b"), await ask("a")], ["a111", "b111", "a222"]);
+        a!.restart();
+        assert.deepEqual([await ask("a"), await ask("b")], ["a111", "b222"]);
+        assert.deepEqual([count("shared") - before, process.env["WHO"]], [6, undefined]);
+      });
+      assert.deepEqual([count("./own.cjs"), process.listenerCount("SIGTERM")], [2, listeners]);
+    },
+  );
+}
+
+test("a mutex in a module's variable protects one instance, but not two", async (t) => {
+  const main = project(t, {
+    "main.js": `let last = Promise.resolve();
+      const increment = async () => fetch("http://test/" + ((await (await fetch("http://test")).json()) + 1));
+      ${HTTP}.createServer((_, response) => (last = last.then(increment).then(() => response.end()))).listen(80);`,
+  });
+  const onHosts =
+    (...names: string[]): Body =>
+    async ({ hosts, serve }) => {
+      let row = 0;
+      serve(({ url }) => Response.json((row = Number(url.split("/").at(-1)) || row)));
+      await hosts(2, main);
+      await Promise.all(names.map(ask));
+      assert.ok(row === 2, "an update was lost");
+    };
+  await simulate(CALM, onHosts("host1", "host1"));
+  assert.match((await failureOf(CALM, onHosts("host1", "host2"))).message, /an update was lost/);
+});
+
+test("a program that exits is started again only if a fault can explain that", async (t) => {
+  const main = project(t, {
+    "main.js": 'fetch("http://test").then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1));',
+  });
+  await simulate(CALM, async ({ host, serve, network }) => {
+    let requests = 0;
+    serve(() => Response.json(++requests));
+    host("job", main);
+    network.isolate("job");
+    setTimeout(network.heal, 15_000);
+    await sleep(60_000);
+    assert.equal(requests, 1);
+  });
+  const { message } = await failureOf(CALM, async ({ host, serve }) => {
+    serve(() => new Response("", { status: 500 }));
+    await sleep(5000, host("job", main));
+  });
+  assert.match(message, /on the host "job".*\n.*exited with the code 1/);
+});
+
+test("an entry file that cannot run says why", async (t) => {
+  const cases: [string, RegExp][] = [
+    ["no-such.js", /there is no entry file/],
+    [project(t, { "main.js": "throw new Error('boom')" }), /on the host "a".*\n.*boom/],
+    [project(t, { "main.cjs": "require('./a.mjs')", "a.mjs": "" }), /a.mjs is an ES module/],
+    [project(t, { "main.mjs": "await 1; throw new Error('boom')" }), HAS_HOOKS ? /boom[^]*\nRepeat it/ : /Node 22.15/],
+  ];
+  for (const [main, reason] of cases)
+    assert.match((await failureOf(CALM, ({ host }) => host("a", main).done)).message, reason);
+});

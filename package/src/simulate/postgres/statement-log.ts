@@ -1,0 +1,71 @@
+/** Turns the messages of one session into lines for the timeline: each statement with its parameters and its result. */
+
+import { shown } from "../narrator.ts";
+import { fieldOf, stringsOf, typeOf, valuesOf } from "./wire.ts";
+
+/** A longer statement loses its middle, where ORMs list columns, and keeps its end, where the conditions and locks are. */
+const SHOWN_CHARACTERS = 240;
+const SHOWN_ROWS = 2;
+const SHOWN_VALUES = 8;
+
+export class StatementLog {
+  private readonly note: (text: string) => void;
+  /** The SQL of each prepared statement, by its name. */
+  private readonly prepared = new Map<string, string>();
+  /** The statement that the client has parsed or bound last. */
+  private latest = "";
+  /** The statements that have not ended, oldest first. `S` stands for a Sync, `Q` for a Query and `E` for an Execute. */
+  private readonly pending: { readonly type: string; readonly text: string }[] = [];
+  private rows: string[] = [];
+  private results: string[] = [];
+
+  constructor(note: (text: string) => void) {
+    this.note = note;
+  }
+
+  onRequest(message: Buffer): void {
+    const type = typeOf(message);
+    const [first = "", second = ""] = stringsOf(message);
+    if (type === "P") this.prepared.set(first, (this.latest = shortened(second)));
+    else if (type === "B") {
+      const formatsAt = 7 + Buffer.byteLength(first + second);
+      const values = valuesOf(message, formatsAt + 2 + 2 * message.readUInt16BE(formatsAt));
+      this.latest = `${this.prepared.get(second) ?? second}${values.length > 0 ? ` [${listed(values)}]` : ""}`;
+    } else if ("QES".includes(type)) this.pending.push({ type, text: type === "Q" ? shortened(first) : this.latest });
+  }
+
+  onAnswer(message: Buffer): void {
+    const { pending, rows } = this;
+    const type = typeOf(message);
+    if (type === "A") this.note(`is notified: ${stringsOf(message, 9).join(" ").trim()}`);
+    else if (type === "D" && rows.length <= SHOWN_ROWS)
+      rows.push(rows.length < SHOWN_ROWS ? `(${listed(valuesOf(message))})` : "…");
+    else if (type === "E") this.results.push(`ERROR ${fieldOf(message, "C")}: ${fieldOf(message, "M")}`);
+    else if ("CIs".includes(type)) {
+      const tag = stringsOf(message)[0]!.replace(/^INSERT 0/, "INSERT");
+      this.results.push(rows.splice(0).join(" ") || (tag === "SELECT 0" ? "no rows" : tag));
+      if (pending[0]?.type === "E") this.finish(1);
+    } else if (type === "Z") this.finish(pending.findIndex((each) => each.type !== "E") + 1);
+  }
+
+  onWait(holders: string): void {
+    this.note(`${this.pending[0]?.text ?? this.latest} → waits for a lock of ${holders}`);
+  }
+
+  /** Writes the line of the oldest statement, and forgets `count` statements, because an error skips those after it. */
+  private finish(count: number): void {
+    const [{ text = "" } = {}, result] = [this.pending.splice(0, count)[0], this.results.join("; ")];
+    if (result !== "") this.note(result === text.toUpperCase() ? text : `${text} → ${result}`);
+    [this.rows, this.results] = [[], []];
+  }
+}
+
+function shortened(sql: string): string {
+  const text = sql.replaceAll(/\s+/g, " ").trim();
+  return text.length <= SHOWN_CHARACTERS ? text : `${text.slice(0, 60)} … ${text.slice(60 - SHOWN_CHARACTERS)}`;
+}
+
+function listed(values: readonly (Buffer | undefined)[]): string {
+  const texts = values.slice(0, SHOWN_VALUES).map((value) => (value === undefined ? "NULL" : shown(value)));
+  return [...texts, ...(values.length > SHOWN_VALUES ? ["…"] : [])].join(", ");
+}
