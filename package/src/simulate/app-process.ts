@@ -160,6 +160,8 @@ export class AppProcess implements Process<Vocabulary> {
     this.isAlive = false;
     this.tasks.clear();
     for (const listener of this.crashListeners) outside(listener);
+    // Node never frees an ES module, and each one refers to the process that loaded it. So a dead process must hold little.
+    this.crashListeners.clear();
   }
 
   private step(task: () => void): void {

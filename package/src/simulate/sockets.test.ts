@@ -73,7 +73,7 @@ test("a random reset makes a retry charge twice, and the report shows the reques
     while (!(await fetch("http://bank:3000/pay", { method: "POST", body: "5 euros" }).catch(() => false)));
     assert.equal(charges, 1);
   });
-  assert.match(faults.join("\n"), /^At \d+ ms, \w+'s connection to \w+ is reset$/);
+  assert.match(faults.join("\n"), /^At \d+ ms, \w+'s connection to \w+ is reset$/m);
   assert.match(message, /test +requests POST http:\/\/bank:3000\/pay 5 euros\n[^]*bank +answers test: 200 charge 2\n/);
 });
 

@@ -56,6 +56,7 @@ export class Tcp {
     process.onCrash(() => {
       for (const end of this.ends) end.close();
       for (const answer of this.early) answer();
+      for (const each of [this.ends, this.ports]) each.clear();
     });
   }
 

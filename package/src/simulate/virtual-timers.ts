@@ -104,7 +104,7 @@ function postponedOf(process: AppProcess): NodeTimeout[] {
   const pending: NodeTimeout[] = [];
   postponed.set(process, pending);
   process.onCrash(() => {
-    for (const timeout of pending) real.clearTimeout(timeout);
+    for (const timeout of pending.splice(0)) real.clearTimeout(timeout);
   });
   return pending;
 }

@@ -6,6 +6,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 
 import { blocksOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
@@ -14,13 +15,23 @@ const NEWEST_NODE = peerFile("node", "env/bin/node");
 const TOOLS = peerFile("tools", "node_modules");
 
 const installed = new InstalledPackage();
+const postgres = new PostgresServer();
 /** Trace files go into the test's folder. Without NODE_TEST_CONTEXT, an inner `node --test` reports to us as text. */
-const ENV = `env -u NODE_TEST_CONTEXT TMPDIR=${installed.directory}`;
+const ENV = `env -u NODE_TEST_CONTEXT TMPDIR=${installed.directory} DATABASE_URL=${postgres.url} PGPASSWORD=${postgres.password}`;
 before(async () => {
   await installed.install();
   fs.symlinkSync(path.join(TOOLS, "vitest"), path.join(installed.directory, "node_modules/vitest"));
+  for (const name of ["express", "pg"])
+    fs.symlinkSync(peerFile("services", `node_modules/${name}`), path.join(installed.directory, "node_modules", name));
+  // Each project finds its packages in its own folder, and Quorate in the folder above.
+  for (const name of ["libraries", "services"]) {
+    const project = path.join(installed.directory, name);
+    fs.cpSync(path.join(ROOT, "tests", name), project, { recursive: true });
+    fs.symlinkSync(peerFile(name, "node_modules"), path.join(project, "node_modules"));
+  }
+  await postgres.start(["fsync=off"]);
 });
-after(() => installed.remove());
+after(() => Promise.all([installed.remove(), postgres.remove()]));
 
 test("each test in the guide passes, or fails with the text that the guide shows after it", async () => {
   const blocks = blocksOf("docs/guides/simulation.md");
@@ -30,17 +41,18 @@ test("each test in the guide passes, or fails with the text that the guide shows
     assert.notEqual(file, "", `no file name in:\n${code}`);
     installed.write(file, code);
     if (!file.endsWith(".test.ts")) continue;
-    const { status, stdout } = await installed.shell(
-      `${ENV} ${WITH_TYPESCRIPT} node --test --test-reporter=spec ${file}`,
-    );
+    const command = `${WITH_TYPESCRIPT} node --test --test-reporter=spec ${file}`;
+    const { status, stdout } = await installed.shell(`${ENV} ${command}`);
     const shown = blocks[i + 1]?.language === "text" ? blocks[i + 1]!.code : undefined;
     assert.equal(status, shown === undefined ? 0 : 1, stdout);
     if (shown === undefined) continue;
     const comparable = (text: string) => text.replaceAll(/\S+\.trace\.json/g, "").replaceAll(/\s+/g, " ");
     assert.ok(comparable(stdout).includes(comparable(shown).trim()), stdout);
+    const again = await installed.shell(`${ENV} ${/QUORATE_SEED=\d+/.exec(stdout)![0]} ${command}`);
+    assert.ok(comparable(again.stdout).includes(comparable(shown).trim()), again.stdout);
     const traceFile = /quorate lab (\S+)/.exec(stdout)![1]!;
     const replayed = await installed.shell(`npx quorate replay ${traceFile}`);
-    assert.match(replayed.stdout, /bank receives from shop/, replayed.stderr);
+    assert.match(replayed.stdout, /bank receives from shop|UPDATE seats/, replayed.stderr);
   }
 });
 
@@ -49,15 +61,17 @@ for (const [version, node] of [
   ["Node 26", NEWEST_NODE],
 ]) {
   test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
-    // The project finds its packages in its own folder, and Quorate in the folder above.
-    const project = path.join(installed.directory, "libraries");
-    if (!fs.existsSync(project)) {
-      fs.cpSync(path.join(ROOT, "tests/libraries"), project, { recursive: true });
-      fs.symlinkSync(peerFile("libraries", "node_modules"), path.join(project, "node_modules"));
-    }
     await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
   });
+  test(`services on Express, Fastify, NestJS and the ORMs run on simulated sockets on ${version}`, async () => {
+    await installed.succeeds(`${ENV} ${node} --test services/test/shop.test.js`);
+  });
 }
+
+test("a real PostgreSQL runs in lock step, and no database of a simulation is left", async () => {
+  await installed.succeeds(`${ENV} node --test services/test/postgres.test.js`);
+  assert.equal(await postgres.sql("SELECT datname FROM pg_database WHERE datname LIKE 'quorate%'"), undefined);
+});
 
 /** Tests for any runner. The header of each runner provides the modules and `test`. */
 const TESTS = `
@@ -112,11 +126,18 @@ test("fetch reaches a host, which has its own name and process id", () =>
     assert.equal(await response.text(), "pid " + (process.pid + 1));
   }));
 
+test("each host has its own modules, and reaches PostgreSQL", () =>
+  simulate({ seeds: 2, faults: [], postgres: { url: process.env.DATABASE_URL } }, async ({ hosts, postgres }) => {
+    const main = typeof jest === "undefined" ? "counter.cjs" : () => jest.isolateModules(() => require("./counter.cjs"));
+    await hosts(2, main, { env: { DATABASE_URL: postgres.url } });
+    for (const name of ["host1", "host2"]) assert.equal(await (await fetch("http://" + name)).text(), "1");
+  }));
+
 test("stray errors and escapes fail the run, not the runner", async () => {
   for (const [text, body] of [
     [/failed on the host[^]*boom/, () => void Promise.reject(new Error("boom"))],
     [/failed on the host[^]*boom/, () => process.nextTick(() => assert.fail("boom"))],
-    [/through a file/, () => fs.readFileSync("package.json")],
+    [/through a file/, () => fs.writeFileSync("escaped", "")],
     [/through a socket/, () => fetch("http://127.0.0.1:81")],
   ]) {
     const error = await failure(async () => { await body(); await sleep(10); });
@@ -124,6 +145,11 @@ test("stray errors and escapes fail the run, not the runner", async () => {
   }
 });
 `;
+const COUNTER = `const pool = new (require("pg").Pool)({ connectionString: process.env.DATABASE_URL });
+let count = 0;
+require("node:http").createServer(async (_, response) => {
+  response.end((await pool.query("SELECT $1::text AS count", [++count])).rows[0].count);
+}).listen(80);`;
 const IMPORTS = `import assert from "node:assert/strict";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -150,6 +176,7 @@ for (const [runner, command, file, header] of [
   ["Jest with fake timers", RUN_JEST, "jest.test.cjs", `${JEST} jest.useFakeTimers();`],
 ] as const) {
   test(`simulate works under ${runner}`, async () => {
+    installed.write("counter.cjs", COUNTER);
     installed.write(file, header + TESTS);
     await installed.succeeds(`${ENV} ${command} ${file}`);
   });
