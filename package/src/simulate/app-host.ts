@@ -1,6 +1,6 @@
 /** A simulated host with the user's function or entry file. Each start of the host runs it anew in a fresh process. */
 
-import { messageOf, plainText } from "@quorate/kernel";
+import { plainText } from "@quorate/kernel";
 
 import { AppProcess, outside } from "./app-process.ts";
 import { HostClock, jumpText } from "./host-clock.ts";
@@ -9,6 +9,7 @@ import { bodyText, type Envelope, Messaging } from "./messaging.ts";
 import { OwnModules } from "./modules.ts";
 import type { AnyFormat } from "./recording.ts";
 import { serve } from "./serve.ts";
+import { Supervisor } from "./supervisor.ts";
 import { TEST, type World, type WorldNode } from "./world.ts";
 
 /**
@@ -16,8 +17,6 @@ import { TEST, type World, type WorldNode } from "./world.ts";
  * order.
  */
 const START_SPREAD_MS = 5;
-/** How long after an exit a program is started again. */
-const RESTART_MS = 1000;
 
 const FORMAT: AnyFormat = {
   // The cast is safe because hosts send nothing but envelopes.
@@ -126,23 +125,10 @@ export class AppHost<Result> implements WorldNode {
     process.after(delayMs, () => void run().catch((error: unknown) => process.fail(error)));
   }
 
-  /**
-   * Runs an entry file. Many correct programs exit if they cannot reach their database, and rely on a supervisor to start
-   * them again. So we do that, if a fault can explain the exit. Any other exit with an error fails the run.
-   */
   private runProgram(process: AppProcess, file: string): Promise<void> {
-    const { world } = this;
-    const [node, startMs] = [process.name, world.now];
     process.modules = new OwnModules(file, this.definition.ownPackages ?? []);
-    process.onExit = (failure) => {
-      if (!process.isAlive) return;
-      if (failure && !(process.tcp.hasConnected && world.disturbedUntilMs >= startMs))
-        return process.fail(failure.error);
-      world.note(node, failure ? `exits: ${messageOf(failure.error)}` : "exits");
-      outside(() => world.simulation.crash(node));
-      if (failure) world.after(RESTART_MS, () => this.process === process && world.perform({ type: "start", node }));
-      else this.resolve(undefined as Result);
-    };
-    return process.modules.load(process).catch((error: unknown) => process.onExit!({ error }));
+    // The cast is safe because a host with an entry file has no result.
+    process.supervisor = new Supervisor(process, file, () => this.resolve(undefined as Result));
+    return process.supervisor.watch(process.modules.load(process));
   }
 }

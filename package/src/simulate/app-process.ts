@@ -12,6 +12,7 @@ import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kern
 
 import type { HostClock } from "./host-clock.ts";
 import type { OwnModules } from "./modules.ts";
+import type { Supervisor } from "./supervisor.ts";
 import { Tcp } from "./tcp.ts";
 import type { World } from "./world.ts";
 
@@ -52,7 +53,7 @@ export class AppProcess implements Process<Vocabulary> {
   env: NodeJS.ProcessEnv | undefined;
   /** These two are set if the process was started from an entry file. */
   modules: OwnModules | undefined;
-  onExit: ((failure: { readonly error: unknown } | undefined) => void) | undefined;
+  supervisor: Supervisor | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */
@@ -152,7 +153,8 @@ export class AppProcess implements Process<Vocabulary> {
 
   /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
   fail(error: unknown): void {
-    if (this.isAlive) this.world.fail(error, this.name);
+    if (this.supervisor?.isStarting === true) this.supervisor.onFailure(error);
+    else if (this.isAlive) this.world.fail(error, this.name);
   }
 
   stop(): void {

@@ -107,6 +107,21 @@ test("a program that exits is started again only if a fault can explain that", a
   assert.match(message, /on the host "job".*\n.*exited with the code 1/);
 });
 
+test("a fault excuses a server's uncaught error only until it listens", async (t) => {
+  const main = project(t, {
+    "main.js": `fetch("http://test").then(() => ${HTTP}.createServer(() => boom).listen(80));`,
+  });
+  const { message } = await failureOf(CALM, async ({ host, serve, network }) => {
+    serve(() => new Response());
+    const server = await sleep(1000, host("server", main));
+    network.isolate("server");
+    server.restart();
+    await sleep(15_000).then(network.heal);
+    await ask("server");
+  });
+  assert.match(message, /on the host "server".*\n.*boom[^]*server +exits: fetch failed/);
+});
+
 test("an entry file that cannot run says why", async (t) => {
   const cases: [string, RegExp][] = [
     ["no-such.js", /there is no entry file/],

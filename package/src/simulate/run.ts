@@ -6,6 +6,7 @@ import { releaseAbortSignals } from "./abort-signals.ts";
 import { AppHost } from "./app-host.ts";
 import { type FaultKind, Faults, type Injected, type Listed, type Timing } from "./faults.ts";
 import type { Self } from "./interfaces.ts";
+import type { Database } from "./postgres/database.ts";
 import type { Line } from "./recording.ts";
 import { type Detail, TEST, World } from "./world.ts";
 
@@ -13,8 +14,7 @@ import { type Detail, TEST, World } from "./world.ts";
 export interface Scenario {
   readonly kinds: readonly FaultKind[];
   readonly timeLimitMs: number;
-  /** Restores what an earlier run has changed outside of this process. */
-  readonly reset: () => Promise<void> | undefined;
+  readonly database: Database | undefined;
   readonly main: (world: World, faults: Faults, self: Self) => unknown;
 }
 
@@ -22,6 +22,7 @@ export interface Outcome {
   readonly seed: number;
   readonly failure: World["failure"];
   readonly endMs: number;
+  readonly steps: number;
   /** A hash of which host took a step at what time. */
   readonly schedule: number;
   /** The faults that had an effect, in the order of their effects. */
@@ -41,7 +42,7 @@ export async function runOnce(
   listed?: readonly Listed[],
   timing: Timing = "time",
 ): Promise<Outcome> {
-  await scenario.reset();
+  await scenario.database?.reset();
   const world = new World(seed, detail);
   const faults = new Faults(world);
   if (listed === undefined) faults.injectRandomly(scenario.kinds);
@@ -63,6 +64,7 @@ export async function runOnce(
     seed,
     failure: world.failure,
     endMs: world.now,
+    steps: world.simulation.steps,
     schedule: world.schedule,
     injected: faults.injected,
     nodes: world.simulation.nodes,

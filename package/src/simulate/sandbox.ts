@@ -83,6 +83,8 @@ function catchStrayErrors(): void {
   patches.divert(mainGlobal.process, "emit", (process, [event, error], original) => {
     if (event !== "unhandledRejection" && event !== "uncaughtException") return outside(original);
     process.fail(error);
+    // The error has interrupted Node's queue of callbacks. The rest of it must run before the next step or the run's end.
+    process.world.waitFor(outside(() => new Promise((resolve) => setImmediate(resolve))));
     return true;
   });
 }

@@ -35,8 +35,8 @@ export class Search {
       for (let i = 0; i < count; i++) {
         this.beforeSeed(first + i);
         if (i % REPEAT_EVERY === 0) await this.checkTwice(first + i);
-        // If seeds do not repeat, a failure's timeline cannot be recorded afterwards.
-        else await this.check(first + i, this.hasWarned ? "timeline" : "nothing");
+        // If seeds may not repeat, a failure's timeline cannot be recorded afterwards.
+        else await this.check(first + i, this.hasWarned || this.scenario.database ? "timeline" : "nothing");
       }
     } catch (error) {
       if (error instanceof SimulationFailure || this.unrepeated === undefined) throw error;

@@ -11,6 +11,8 @@ import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
 const MOST_RUNS = 300;
+/** With a real database it also stops after this many steps, because a run that hangs until its time limit takes seconds. */
+const MOST_DATABASE_STEPS = 60_000;
 /** A fault that is shorter than this is not shortened further. */
 const BRIEF_MS = 100;
 
@@ -19,6 +21,7 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
   const signature = signatureOf(failed);
   let best: readonly Listed[] = failed.injected;
   let runs = 0;
+  let stepsLeft = scenario.database === undefined ? Infinity : MOST_DATABASE_STEPS;
   const attempt = async (faults: readonly Listed[]): Promise<boolean> => {
     // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
     // also try injecting each fault 1 ms after the host's step that preceded it in the failing run.
@@ -29,8 +32,9 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
       [prompt, "anchor"],
     ] as const;
     for (const [listed, timing] of variants) {
-      if (runs++ >= MOST_RUNS) return false;
+      if (runs++ >= MOST_RUNS || stepsLeft <= 0) return false;
       const outcome = await runOnce(scenario, failed.seed, "nothing", listed, timing);
+      stepsLeft -= outcome.steps;
       if (signatureOf(outcome) !== signature) continue;
       best = outcome.injected;
       return true;

@@ -300,6 +300,17 @@ test("a run that differs when it is repeated is reported, whether it passes or f
   assert.match(failing.error.message, /^Seed 2 failed[^]*AssertionError[^]*ran differently when it was repeated/);
 });
 
+test("the code that an uncaught error has interrupted does not outlive the simulation", async () => {
+  const pids = new Set<number>();
+  await failureOf(CALM, async () => {
+    process.nextTick(() => assert.fail("boom"));
+    for (let i = 0; i < 100; i++) await new Promise((resolve) => process.nextTick(resolve));
+    pids.add(process.pid);
+  });
+  await sleep(1);
+  assert.deepEqual([...pids], [1000]);
+});
+
 test("a host can read files in every way, which takes no virtual time", () => {
   const file = import.meta.filename;
   const content = readFileSync(file);

@@ -90,7 +90,7 @@ export async function simulate(options: SimulateOptions, test: (context: TestCon
   const scenario: Scenario = {
     kinds,
     timeLimitMs,
-    reset: () => database?.reset(),
+    database,
     main: (world, faults, self) =>
       test(createContext(world, faults, self, nodes, database && startPostgres(world, database))),
   };

@@ -70,6 +70,7 @@ export class Tcp {
 
   listen(port: number, listener: Listener): void {
     this.ports.set(port, listener);
+    this.process.supervisor?.onListening();
     for (const answer of this.early) this.process.world.after(0, answer);
   }
 

@@ -21,9 +21,10 @@ export function patchProcess(patches: Patches): void {
       patches.divert(each, name, (_, [event], original) => (LIFE_EVENTS.test(String(event)) ? each : original()));
   }
   patches.divert(process, "exit", (host, [code = 0]) => {
-    if (host.onExit === undefined) throw escape(host, "the real process", "process.exit");
+    if (host.supervisor === undefined) throw escape(host, "the real process", "process.exit");
     const error = new Error(`the process exited with the code ${String(code)}`);
-    host.onExit(Number(code) === 0 ? undefined : { error });
+    if (Number(code) === 0) host.supervisor.onSuccess();
+    else host.supervisor.onFailure(error);
     // The call must not return. Nobody reports this error, because the process is dead.
     throw error;
   });

@@ -112,6 +112,29 @@ test("a lock wait lasts in virtual time until the holder commits, also for the t
     await sleep(1000, void holding(1));
   }));
 
+test("transactions on a hot row get it in the order of their arrival", () =>
+  run(
+    async () => {
+      const order = [];
+      const holder = await holding(1);
+      for (let i = 0; i < 6; i++)
+        await sleep(500, void holding(1).then((client) => (order.push(i), client.query("COMMIT"))));
+      await holder.query("COMMIT");
+      await sleep(2000);
+      assert.deepEqual(order, [0, 1, 2, 3, 4, 5]);
+    },
+    { seeds: 5 },
+  ));
+
+test("a waiting statement does not keep the same SQL from its holder or from another row", () =>
+  run(async () => {
+    const [holder, waiter, other] = [await holding(1), await connect(), await connect()];
+    await sleep(100, void waiter.query(add("$1", 1), [1]));
+    await holder.query(add("$1", 1), [1]);
+    await other.query(add("$1", 1), [2]);
+    assert.ok(performance.now() < 2000);
+  }));
+
 test("a deadlock aborts the transaction that has waited longest", () =>
   run(async () => {
     const [one, two] = [await holding(1), await holding(2)];

@@ -23,6 +23,13 @@ export class Session {
   isAbandoned = false;
   /** The backend whose statement this client wants to cancel. That is all that such a connection does. */
   cancels: number | undefined;
+  /** The client's messages that the server has not got yet. */
+  readonly unsent: Buffer[] = [];
+  /** The latest statement's text, and the bytes in which it came, which include its parameters. */
+  sql = "";
+  request: Buffer = Buffer.alloc(0);
+  /** The SQL of each prepared statement, by its name. */
+  private readonly prepared = new Map<string, string>();
   private readonly database: Database;
   private readonly framer = new Framer();
   private hasListened = false;
@@ -38,6 +45,12 @@ export class Session {
     this.log = world.isTraced ? new StatementLog((text) => world.note(end.host, `${name}: ${text}`)) : undefined;
   }
 
+  get isOver(): boolean {
+    const { backend, unsent } = this;
+    return backend?.isClosed === true || (this.isAbandoned && backend?.isBusy !== true && unsent.length === 0);
+  }
+
+  /** Logs the client in, or collects its messages in `unsent`. */
   async receive(bytes: Buffer): Promise<void> {
     const { framer } = this;
     framer.push(bytes);
@@ -47,15 +60,20 @@ export class Session {
       if (first === undefined || this.isAbandoned) return;
       await this.start(first);
     }
-    const messages: Buffer[] = [];
     for (let message = framer.next(); message !== undefined; message = framer.next()) {
       this.isAbandoned ||= typeOf(message) === "X";
       if (this.isAbandoned) break;
       this.maySetTimeouts ||= /_timeout/i.test(message.toString("latin1"));
-      this.log?.onRequest(message);
-      messages.push(message);
+      this.noteSql(message);
+      this.log?.onRequest(message, this.sql);
+      this.unsent.push(message);
     }
-    if (messages.length > 0) this.backend.send(messages);
+    this.request = bytes;
+  }
+
+  /** Passes the received messages on to the server. */
+  forward(): void {
+    this.backend!.send(this.unsent.splice(0));
   }
 
   /** Cancels the statement that waits for a lock, and resolves when the server has reported that. */
@@ -87,6 +105,15 @@ export class Session {
     }
     if (messages.length > 0) this.end.write(Buffer.concat(messages));
     return messages.length > 0;
+  }
+
+  /** Finds the SQL of a Query, Parse or Bind. */
+  private noteSql(message: Buffer): void {
+    const type = typeOf(message);
+    if (!"QPB".includes(type)) return;
+    const [first = "", second = ""] = stringsOf(message);
+    if (type === "P") this.prepared.set(first, second);
+    this.sql = type === "Q" ? first : (this.prepared.get(type === "P" ? first : second) ?? "");
   }
 
   /** Answers a client's first message. Whatever user and database it names, it gets ours, and needs no password. */

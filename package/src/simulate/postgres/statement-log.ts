@@ -10,9 +10,7 @@ const SHOWN_VALUES = 8;
 
 export class StatementLog {
   private readonly note: (text: string) => void;
-  /** The SQL of each prepared statement, by its name. */
-  private readonly prepared = new Map<string, string>();
-  /** The statement that the client has parsed or bound last. */
+  /** The statement that the client has sent last. */
   private latest = "";
   /** The statements that have not ended, oldest first. `S` stands for a Sync, `Q` for a Query and `E` for an Execute. */
   private readonly pending: { readonly type: string; readonly text: string }[] = [];
@@ -23,15 +21,15 @@ export class StatementLog {
     this.note = note;
   }
 
-  onRequest(message: Buffer): void {
+  onRequest(message: Buffer, sql: string): void {
     const type = typeOf(message);
-    const [first = "", second = ""] = stringsOf(message);
-    if (type === "P") this.prepared.set(first, (this.latest = shortened(second)));
-    else if (type === "B") {
-      const formatsAt = 7 + Buffer.byteLength(first + second);
-      const values = valuesOf(message, formatsAt + 2 + 2 * message.readUInt16BE(formatsAt));
-      this.latest = `${this.prepared.get(second) ?? second}${values.length > 0 ? ` [${listed(values)}]` : ""}`;
-    } else if ("QES".includes(type)) this.pending.push({ type, text: type === "Q" ? shortened(first) : this.latest });
+    if ("QPB".includes(type)) this.latest = shortened(sql);
+    if ("QES".includes(type)) this.pending.push({ type, text: this.latest });
+    if (type !== "B") return;
+    // A Bind holds two names, the formats of its parameters, and then their values.
+    const formatsAt = message.indexOf(0, message.indexOf(0, 5) + 1) + 1;
+    const values = valuesOf(message, formatsAt + 2 + 2 * message.readUInt16BE(formatsAt));
+    if (values.length > 0) this.latest += ` [${listed(values)}]`;
   }
 
   onAnswer(message: Buffer): void {
@@ -48,8 +46,8 @@ export class StatementLog {
     } else if (type === "Z") this.finish(pending.findIndex((each) => each.type !== "E") + 1);
   }
 
-  onWait(holders: string): void {
-    this.note(`${this.pending[0]?.text ?? this.latest} → waits for a lock of ${holders}`);
+  onWait(reason: string): void {
+    this.note(`${this.pending[0]?.text ?? this.latest} → waits ${reason}`);
   }
 
   /** Writes the line of the oldest statement, and forgets `count` statements, because an error skips those after it. */
