@@ -13,8 +13,8 @@ export function createBank(charges) {
 }
 
 /** @param credit - Adds a top-up to the wallet, unless it has been added before. */
-export function createShop(credit, flaw) {
-  const bank = axios.create({ baseURL: "http://bank", timeout: 2000, proxy: false });
+export function createShop(credit, flaw, baseURL = "http://bank") {
+  const bank = axios.create({ baseURL, timeout: 2000, proxy: false });
   const app = express().use(express.json());
   app.post("/topups", async ({ body: { id, cents } }, response) => {
     const headers = { "idempotency-key": flaw === "double charge" ? crypto.randomUUID() : id };

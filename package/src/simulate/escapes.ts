@@ -6,6 +6,7 @@
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
 import fs from "node:fs";
+import http2 from "node:http2";
 import net from "node:net";
 
 import { type AppProcess, outside } from "./app-process.ts";
@@ -19,6 +20,7 @@ const ADVICE = {
   "a socket":
     "Only simulated hosts can be reached, by TCP. Start a host that listens, and use its name as the address. For PostgreSQL, pass the postgres option, and connect to postgres.url.",
   TLS: "Simulated sockets carry plain TCP. Let the test configure an http:// or ws:// address, or switch the client's TLS off.",
+  "HTTP/2": "Let the test configure HTTP/1.1, or pass your code a fake of the client.",
   "an old connection":
     "It was opened before this host started, probably by a pool in a shared module. Create the pool inside the host's function, or start the host from its entry file.",
   "a file":
@@ -60,6 +62,7 @@ export function patchEscapes(patches: Patches): void {
     patches.divert(owner, name, (process) => {
       throw escape(process, route, call);
     });
+  for (const name of ["connect", "createServer"]) forbid(http2, name, "HTTP/2", name);
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
   for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
   for (const name of ["abort", "kill"]) forbid(globalThis.process, name, "the real process", `process.${name}`);

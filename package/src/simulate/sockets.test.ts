@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import dns from "node:dns/promises";
 import { once } from "node:events";
 import http from "node:http";
+import http2 from "node:http2";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
@@ -152,6 +153,11 @@ test("a response has its host's date, and a real server afterwards has the real 
     (await get(`http://127.0.0.1:${(server.address() as net.AddressInfo).port}`)).resume().headers.date;
   const first = await date();
   await until(async () => (await date()) !== first);
+});
+
+test("HTTP/2 is reported as an escape", async () => {
+  const { message } = await failureOf(CALM, () => (echo(), sleep(100, http2.connect("http://test:7"))));
+  assert.match(message, /through HTTP\/2/);
 });
 
 test("serve tells the user of Express to call listen", async () => {

@@ -7,7 +7,10 @@ export function createPool(connectionString, flaw) {
 }
 
 export function open(url, flaw) {
-  const pool = createPool(url, flaw);
+  return creditOn(createPool(url, flaw), flaw);
+}
+
+export function creditOn(pool, flaw) {
   return async (id, cents) => {
     const client = await pool.connect();
     try {

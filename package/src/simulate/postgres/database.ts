@@ -16,6 +16,7 @@ import { CHANGED, Snapshot } from "./snapshot.ts";
 
 /** How many unused backends we keep. PostgreSQL allows 100 connections by default, and other tests need some too. */
 const MOST_IDLE = 24;
+const OBJECT_IN_USE = "55006";
 
 /** What a run can leave behind without firing a trigger: prepared transactions, and large objects, whose `gid` is NULL. */
 const LEFTOVERS = `
@@ -138,7 +139,11 @@ export class Database {
     const { admin, name, template } = this;
     if (this.created.has(name)) await this.dropDatabase(name);
     await admin.query(`CREATE DATABASE ${name} TEMPLATE ${template}`).catch((cause: pg.DatabaseError) => {
-      throw cause.code === "55006" ? new TypeError("postgres.setup must close its connections", { cause }) : cause;
+      if (cause.code !== OBJECT_IN_USE) throw cause;
+      // Dropping the template will end those connections, and their uncaught errors may hide ours. So we also warn.
+      const text = "postgres.setup must close its connections, for example with await pool.end()";
+      process.emitWarning(text, "SimulationWarning");
+      throw new TypeError(text, { cause });
     });
     this.created.add(name);
     this.monitor = this.clientOf(name).on("notice", ({ code = "", message = "" }) => this.takesNotice(code, message));
