@@ -25,6 +25,9 @@ import { route } from "./sockets.ts";
 const CONNECT_MS = 10_000;
 const SILENCE_MS = 300_000;
 
+/** Node's own class. msw wraps the module's export in a proxy, but must not intercept a `fetch` that it has already let pass. */
+const ClientRequest = http.ClientRequest.prototype.constructor as typeof http.ClientRequest;
+
 /** A request, as `fetch` passes it to the dispatcher. */
 interface Dispatched {
   readonly origin: string | URL;
@@ -95,7 +98,7 @@ function dispatch(
     ...(url.protocol === "https:" && { "x-forwarded-proto": "https" }),
     ...(upgrade && { connection: "upgrade", upgrade }),
   };
-  const request = http.request({ method, path, headers, createConnection: () => socket });
+  const request = new ClientRequest({ method, path, headers, createConnection: () => socket });
   let isOver = false;
   const fail = (error: unknown): void => {
     // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does it.

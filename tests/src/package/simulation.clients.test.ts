@@ -63,9 +63,11 @@ for (const [version, node] of [
   test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
     await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
   });
-  test(`services on Express, Fastify, NestJS and the ORMs run on simulated sockets on ${version}`, async () => {
-    await installed.succeeds(`${ENV} ${node} --test services/test/shop.test.js`);
-  });
+  for (const subject of ["pg", "drizzle", "prisma", "knex", "sequelize", "nest", "the bug"]) {
+    test(`the shop's tests of ${subject} pass on ${version}`, async () => {
+      await installed.succeeds(`${ENV} ${node} --test --test-name-pattern="${subject}" services/test/shop.test.js`);
+    });
+  }
 }
 
 test("a real PostgreSQL runs in lock step, and no database of a simulation is left", async () => {
