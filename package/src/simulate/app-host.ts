@@ -126,9 +126,10 @@ export class AppHost<Result> implements WorldNode {
   }
 
   private runProgram(process: AppProcess, file: string): Promise<void> {
-    process.modules = new OwnModules(file, this.definition.ownPackages ?? []);
+    const modules = new OwnModules(file, this.definition.ownPackages ?? []);
     // The cast is safe because a host with an entry file has no result.
-    process.supervisor = new Supervisor(process, file, () => this.resolve(undefined as Result));
-    return process.supervisor.watch(process.modules.load(process));
+    const supervisor = new Supervisor(process, file, () => this.resolve(undefined as Result));
+    process.supervisor = supervisor;
+    return supervisor.watch(modules.load(process));
   }
 }

@@ -11,8 +11,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
 import type { HostClock } from "./host-clock.ts";
-import type { OwnModules } from "./modules.ts";
-import type { Supervisor } from "./supervisor.ts";
 import { Tcp } from "./tcp.ts";
 import type { World } from "./world.ts";
 
@@ -51,9 +49,8 @@ export class AppProcess implements Process<Vocabulary> {
   readonly tcp: Tcp;
   /** The process's own `process.env`, if it has one. */
   env: NodeJS.ProcessEnv | undefined;
-  /** These two are set if the process was started from an entry file. */
-  modules: OwnModules | undefined;
-  supervisor: Supervisor | undefined;
+  /** Decides what follows the end of a process that was started from an entry file. See `supervisor.ts`. */
+  supervisor: { readonly isStarting: boolean; onSuccess(): void; onFailure(error: unknown): void } | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */

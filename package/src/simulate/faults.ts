@@ -7,6 +7,7 @@
 import type { NodeId, Random } from "@quorate/kernel";
 
 import { jumpText } from "./host-clock.ts";
+import { tcpOf } from "./tcp.ts";
 import { type FaultAction, TEST, type World } from "./world.ts";
 
 /** The kinds of faults that `simulate` can inject. */
@@ -169,7 +170,7 @@ export class Faults {
     const intensity = pick(random, [0, 1, 2, 4]);
     let steps = intensity * pick(random, [2, 16, 64]) + 1;
     return (node) => {
-      if (world.node(node).process!.tcp.ends.size === 0 || !random.chance(intensity, steps++)) return;
+      if (tcpOf(world, node)!.ends.size === 0 || !random.chance(intensity, steps++)) return;
       this.schedule({ kind: "reset", atMs: world.now + 1, forMs: 0, node, way: pick(random, WAYS) });
     };
   }
@@ -235,7 +236,7 @@ export class Faults {
 
   private reset(listed: Listed): void {
     const { node, way } = listed.fault;
-    const all = this.world.nodes.get(node)?.process?.tcp.ends ?? [];
+    const all = this.world.nodes.has(node) ? tcpOf(this.world, node)!.ends : [];
     // A connection within one host does not cross the network.
     const ends = [...all].filter(({ peer }) => peer.host !== node).slice(way === "both" ? 0 : -1);
     if (ends.length === 0) return;

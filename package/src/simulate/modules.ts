@@ -26,6 +26,7 @@ const { cache } = createRequire(import.meta.url);
 const QUORATE = path.dirname(fileURLToPath(import.meta.url)) + path.sep;
 const ON_LINKED = "quorate.onLinked";
 
+const copies = new WeakMap<AppProcess, OwnModules>();
 /** The entry files that have turned out to be CommonJS. We `require` those, because Node never frees what it has imported. */
 const commonJs = new Set<string>();
 /** The copy whose modules are in `require.cache`, and the entries that had to make room for them. */
@@ -53,7 +54,9 @@ export class OwnModules {
   }
 
   /** Runs the entry file, and resolves when its top-level code has ended. */
-  async load({ world, id }: AppProcess): Promise<void> {
+  async load(process: AppProcess): Promise<void> {
+    copies.set(process, this);
+    const { world, id } = process;
     const { file } = this;
     if (registerHooks !== undefined) hooks ??= registerHooks({ resolve });
     if (hooks === undefined || commonJs.has(file)) return void createRequire(file)(file);
@@ -86,11 +89,14 @@ export function entryFile(entry: string | URL): string {
 }
 
 export function patchModules(patches: Patches): void {
-  patches.set(mainGlobal, Symbol.for(ON_LINKED), () => currentProcess()?.modules?.onLinked());
+  patches.set(mainGlobal, Symbol.for(ON_LINKED), () => currentCopy()?.onLinked());
+  // With these two, an entry file checks whether it is the main program. Node takes `require.main` from the second.
+  patches.divertValue(process, "argv", (host) => copies.get(host) && [process.execPath, copies.get(host)!.file]);
+  patches.divertValue(process, "mainModule", (host) => cache[copies.get(host)?.file ?? ""]);
   const original = Reflect.get(Module.prototype, "require");
   patches.set(Module.prototype, "require", function (this: NodeJS.Module, name: string): unknown {
     if (isBuiltin(name)) return original.call(this, name);
-    const copy = currentProcess()?.modules;
+    const copy = currentCopy();
     activate(copy);
     try {
       const exported: unknown = original.call(this, name);
@@ -110,9 +116,9 @@ export function patchModules(patches: Patches): void {
   });
 }
 
-/** Returns the module of a process's entry file, which is its `require.main`. */
-export function mainModuleOf({ modules }: AppProcess): NodeJS.Module | undefined {
-  return modules && cache[modules.file];
+function currentCopy(): OwnModules | undefined {
+  const process = currentProcess();
+  return process && copies.get(process);
 }
 
 /** Removes our additions from the URLs in a stack trace, so that the traces of two runs can be compared. */
@@ -123,12 +129,12 @@ export function withoutStarts(text: string): string {
 const resolve: Hooks["resolve"] = (specifier, context, next) => {
   const resolved = next(specifier, context);
   if (!resolved.url.startsWith("file:") || ![...context.conditions].includes("import")) return resolved;
-  const process = currentProcess();
+  const copy = currentCopy();
   // The imported file may be CommonJS.
-  activate(process?.modules);
-  if (process?.modules?.includes(fileURLToPath(resolved.url)) !== true) return resolved;
+  activate(copy);
+  if (copy?.includes(fileURLToPath(resolved.url)) !== true) return resolved;
   const url = new URL(resolved.url);
-  url.searchParams.set("start", String(process.id));
+  url.searchParams.set("start", String(currentProcess()!.id));
   return { ...resolved, url: url.href };
 };
 

@@ -51,7 +51,7 @@ test("a crash closes a host's connections without running its code, and its port
 test("a reset reaches both ends, and loses the bytes on their way", () =>
   simulate(CALM, async ({ host, network }) => {
     let received: Promise<unknown> | undefined;
-    host("server", () => net.createServer((socket) => (received = once(socket, "data").catch(String))).listen(7));
+    host("server", () => net.createServer((socket) => void (received = once(socket, "data").catch(String))).listen(7));
     const socket = await connected("server");
     socket.write("lost");
     network.reset("test", "server");

@@ -6,6 +6,7 @@
 import { messageOf } from "@quorate/kernel";
 
 import { type AppProcess, outside } from "./app-process.ts";
+import { tcpOf } from "./tcp.ts";
 
 /** How long after its exit a program is started again. */
 const RESTART_MS = 1000;
@@ -25,6 +26,7 @@ export class Supervisor {
     this.file = file;
     this.onDone = onDone;
     this.startMs = process.world.now;
+    process.tcp.onListening = () => servers.add(file);
   }
 
   /** A server has started when it listens, and any other program when its top-level code has ended. */
@@ -35,10 +37,6 @@ export class Supervisor {
   async watch(loading: Promise<void>): Promise<void> {
     await loading;
     this.isLoaded = true;
-  }
-
-  onListening(): void {
-    servers.add(this.file);
   }
 
   onSuccess(): void {
@@ -55,7 +53,7 @@ export class Supervisor {
     this.stop(`exits: ${messageOf(error)}`);
     world.after(RESTART_MS, () => {
       // The test may have restarted the host in the meantime.
-      if (world.node(name).process === this.process) world.perform({ type: "start", node: name });
+      if (tcpOf(world, name) === tcp) world.perform({ type: "start", node: name });
     });
   }
 

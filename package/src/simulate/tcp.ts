@@ -5,9 +5,18 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { AppProcess } from "./app-process.ts";
 import { Pipe } from "./pipe.ts";
-import type { World } from "./world.ts";
+import type { World, WorldNode } from "./world.ts";
+
+/** What TCP needs of a host's process. `AppProcess` describes these members. */
+interface Owner {
+  readonly name: NodeId;
+  readonly world: World;
+  readonly tcp: Tcp;
+  readonly isAlive: boolean;
+  after(ms: number, task: () => void): unknown;
+  onCrash(listener: () => void): unknown;
+}
 
 /** Handles the events of one end of a connection. Each call is a step of that end's host. */
 export interface EndHandler {
@@ -39,6 +48,8 @@ const STARTING_MS = 60_000;
 /** A sender has to wait once its peer has this many bytes left to read, like the buffers of a real connection. */
 const WINDOW_BYTES = 1 << 20;
 
+const latest = new WeakMap<WorldNode, Tcp>();
+
 /** The ports and connections of one process. */
 export class Tcp {
   /** The connections of which either end is open. The one that this process used last comes last. */
@@ -46,13 +57,15 @@ export class Tcp {
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();
   hasConnected = false;
-  private readonly process: AppProcess;
+  onListening: () => void = () => {};
+  readonly process: Owner;
   /** Each function answers a connection that waits for the first listener. */
   private readonly early = new Set<() => void>();
   private lastPort = 49_151;
 
-  constructor(process: AppProcess) {
+  constructor(process: Owner) {
     this.process = process;
+    latest.set(process.world.node(process.name), this);
     process.onCrash(() => {
       for (const end of this.ends) end.close();
       for (const answer of this.early) answer();
@@ -70,7 +83,7 @@ export class Tcp {
 
   listen(port: number, listener: Listener): void {
     this.ports.set(port, listener);
-    this.process.supervisor?.onListening();
+    this.onListening();
     for (const answer of this.early) this.process.world.after(0, answer);
   }
 
@@ -112,7 +125,7 @@ export class End {
   private readonly world: World;
   private readonly pipe: Pipe<Signal | Data>;
   /** The process that has this end open. */
-  private process: AppProcess | undefined;
+  private process: Owner | undefined;
   /** The set in which that process lists this end. */
   private listed: Set<End> | undefined;
   private hasEnded = false;
@@ -127,7 +140,7 @@ export class End {
     this.pipe = new Pipe(world, this.host, remote[0], (packets) => this.peer.arrive(packets));
   }
 
-  open(process: AppProcess, greeting: "connect" | "accept"): void {
+  open(process: Owner, greeting: "connect" | "accept"): void {
     this.process = process;
     this.listed = process.tcp.ends.add(this);
     this.pipe.send(greeting);
@@ -204,7 +217,7 @@ export class End {
   }
 
   private answer(): void {
-    const process = this.world.node(this.host).process!;
+    const { process } = tcpOf(this.world, this.host)!;
     process.tcp.whenStarted(() => {
       // The client may have given up in the meantime.
       if (this.peer.process === undefined) return;
@@ -227,6 +240,11 @@ export class End {
   }
 }
 
+/** Returns the TCP of a host's latest process, which may have crashed. Members of the cluster have none. */
+export function tcpOf(world: World, host: NodeId): Tcp | undefined {
+  return latest.get(world.node(host));
+}
+
 /** Returns the IPv4 address of a host. */
 export function addressOf({ simulation }: World, host: NodeId): string {
   const number = simulation.nodes.indexOf(host) + 1;
@@ -237,5 +255,5 @@ export function addressOf({ simulation }: World, host: NodeId): string {
 export function hostAt(world: World, address: string): NodeId | undefined {
   const isMeant = (host: NodeId): boolean =>
     host.toLowerCase() === address.toLowerCase() || addressOf(world, host) === address;
-  return world.simulation.nodes.find((host) => world.node(host).process !== undefined && isMeant(host));
+  return world.simulation.nodes.find((host) => tcpOf(world, host) !== undefined && isMeant(host));
 }

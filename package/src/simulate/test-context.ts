@@ -8,6 +8,7 @@ import { SimulatedCluster } from "./cluster.ts";
 import type { Faults } from "./faults.ts";
 import type { Host, HostOptions, Network, Self, SimulatedPostgres } from "./interfaces.ts";
 import { entryFile } from "./modules.ts";
+import { tcpOf } from "./tcp.ts";
 import type { FaultAction, World } from "./world.ts";
 
 /**
@@ -129,12 +130,12 @@ function createNetwork(world: World): Network {
       act([name], { type: "clog", node: name, ms: Math.ceil(ms) });
     },
     reset(one, other) {
-      const [process, peer] = [world.node(one).process, world.node(other).process];
-      if (process === undefined || peer === undefined)
+      const tcp = tcpOf(world, one);
+      if (tcp === undefined || tcpOf(world, other) === undefined)
         throw new TypeError("connections to the cluster cannot be reset; cut them instead");
       world.disturbedUntilMs = Infinity;
       world.note(one, `its connections to ${other} are reset`, "fault");
-      for (const end of process.tcp.ends) if (end.peer.host === other) end.break();
+      for (const end of tcp.ends) if (end.peer.host === other) end.break();
     },
     heal: () => act([], { type: "heal" }),
   };

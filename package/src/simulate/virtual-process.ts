@@ -3,7 +3,6 @@
 import os from "node:os";
 
 import { escape } from "./escapes.ts";
-import { mainModuleOf } from "./modules.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
 /** The events that a simulated process never gets. Their listeners would pile up on the real one, and disable Ctrl-C. */
@@ -14,9 +13,6 @@ export function patchProcess(patches: Patches): void {
   for (const each of new Set([process, mainGlobal.process])) {
     patches.divertValue(each, "pid", ({ pid }) => pid);
     patches.divertValue(each, "env", ({ env }) => env);
-    // With these two, an entry file checks whether it is the main program.
-    patches.divertValue(each, "argv", ({ modules }) => modules && [each.execPath, modules.file]);
-    patches.divertValue(each, "mainModule", mainModuleOf);
     for (const name of ["on", "addListener", "prependListener"])
       patches.divert(each, name, (_, [event], original) => (LIFE_EVENTS.test(String(event)) ? each : original()));
   }

@@ -11,7 +11,6 @@ import timers from "node:timers";
 import { type NodeId, type Process, Random, type Vocabulary } from "@quorate/kernel";
 import { type Action, actionText, Agenda, perform, Simulation, type Spectator } from "@quorate/lab";
 
-import type { AppProcess } from "./app-process.ts";
 import type { HostClock } from "./host-clock.ts";
 import { Latencies } from "./latencies.ts";
 import { type AnyFormat, type Line, Trace } from "./recording.ts";
@@ -30,8 +29,6 @@ export interface WorldNode {
   readonly isAsync?: boolean;
   /** Set for hosts only. */
   readonly clock?: HostClock;
-  /** Set for hosts only. It is the latest process, which may have crashed. */
-  readonly process?: AppProcess;
   /** Set for hosts only. It says whether the simulator may inject this fault by itself now. */
   tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }

@@ -31,7 +31,8 @@ before(async () => {
   }
   await postgres.start(["fsync=off"]);
 });
-after(() => Promise.all([installed.remove(), postgres.remove()]));
+after(() => installed.remove());
+after(() => postgres.remove());
 
 test("each test in the guide passes, or fails with the text that the guide shows after it", async () => {
   const blocks = blocksOf("docs/guides/simulation.md");

@@ -90,7 +90,11 @@ class PostgresHost {
     const { monitor } = this.database;
     const attempt = async (): Promise<pg.QueryResult> => {
       await monitor.query("BEGIN; SET LOCAL lock_timeout = 1");
-      return monitor.query(sql, [...values]).finally(() => monitor.query("COMMIT"));
+      try {
+        return await monitor.query(sql, [...values]);
+      } finally {
+        await monitor.query("COMMIT");
+      }
     };
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, LONGEST_RETRY_MS)) {
       let outcome!: PromiseSettledResult<pg.QueryResult>;
