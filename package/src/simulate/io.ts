@@ -4,6 +4,7 @@ import { currentProcess } from "./app-process.ts";
  * Stands for one I/O operation of a fake, such as a write to a disk. It takes a millisecond, during which the host can
  * be paused or crashed. Under the `slow-io` fault it takes up to 20 ms longer, so that concurrent calls finish in any
  * order. Outside of a simulation, it waits for a real millisecond.
+ * @throws nothing. If its host crashes, it never resolves.
  * @example
  * const store = { put: (key, value) => io().then(() => rows.set(key, value)) };
  */
