@@ -23,6 +23,9 @@ const WITHOUT_OPTIONS = [
   "Quorate.every",
   // This returns the hooks themselves, without waiting.
   "postgresHooks",
+  // These wait in virtual time, which the run's time limit bounds.
+  "SimulatedPostgres.query",
+  "io",
   // These wait only for a function of the application.
   "TestContext.hosts",
   "Transactions.afterCommit",

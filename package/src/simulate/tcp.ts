@@ -48,6 +48,7 @@ const STARTING_MS = 60_000;
 /** A sender has to wait once its peer has this many bytes left to read, like the buffers of a real connection. */
 const WINDOW_BYTES = 1 << 20;
 
+/** For each host, the TCP of its latest process. */
 const latest = new WeakMap<WorldNode, Tcp>();
 
 /** The ports and connections of one process. */

@@ -1,7 +1,7 @@
 /**
  * A real connection to PostgreSQL, which knows whether the server still owes it an answer. `pg` logs in for us, and
  * then we take over its socket. A backend serves many simulated connections in turn, because starting a server process
- * takes longer than most runs.
+ * takes longer than most runs' statements.
  */
 
 import type { Duplex } from "node:stream";
