@@ -125,6 +125,7 @@ function callerOfPatch(): string {
     Error.captureStackTrace(trace, callerOfPatch);
     return trace.stack;
   });
-  // The first three lines are the stack's title, the patch and its proxy.
-  return stack.split("\n")[3] ?? "";
+  // The first three lines are the stack's title, the patch and its proxy. Jest writes through a library.
+  const frames = stack.split("\n").slice(3);
+  return frames.find((frame) => !frame.includes("write-file-atomic")) ?? "";
 }
