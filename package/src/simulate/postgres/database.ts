@@ -13,6 +13,7 @@ import type pg from "pg";
 import type { PostgresOptions } from "../interfaces.ts";
 import { Backend } from "./backend.ts";
 import { CHANGED, Snapshot } from "./snapshot.ts";
+import { settingFlag } from "./wire.ts";
 
 /** How many unused backends we keep. PostgreSQL allows 100 connections by default, and other tests need some too. */
 const MOST_IDLE = 24;
@@ -23,16 +24,23 @@ const LEFTOVERS = `
   SELECT quote_literal(gid) AS gid FROM pg_prepared_xacts WHERE database = current_database()
   UNION ALL (SELECT NULL FROM pg_largeobject_metadata LIMIT 1)`;
 
+/** The results of `ALTER DATABASE … SET`, and then those of `ALTER ROLE … IN DATABASE … SET`, which override them. */
+const SETTINGS = `
+  SELECT unnest(setconfig) AS setting FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
+  WHERE datname = current_database() AND setrole IN (0, quote_ident(session_user)::regrole::oid) ORDER BY setrole`;
+
 export class Database {
   /** Our own connection to the copy. It watches the backends' locks, and runs the test's queries. */
   monitor!: pg.Client;
-  private readonly driver: typeof pg;
+  readonly driver: typeof pg;
   private readonly server: URL;
   private readonly admin: pg.Client;
   private readonly name = `quorate_simulation_${randomBytes(8).toString("hex")}`;
   private readonly template = `${this.name}_template`;
   /** The databases that we have created, which are the only ones that we drop. */
   private readonly created = new Set<string>();
+  /** The settings that `setup` has given the template. A copy does not inherit them, so each login passes them as flags. */
+  private settings = "";
   private snapshot: Snapshot | undefined;
   /** What the snapshot's triggers have announced since the last reset. */
   private readonly changed = new Set<string>();
@@ -132,6 +140,8 @@ export class Database {
     await client.connect();
     if (typeof setup === "string") await client.query(`${setup}\n; COMMIT; RESET ROLE; RESET ALL`);
     this.snapshot = await Snapshot.take(client);
+    const { rows } = await client.query<{ setting: string }>(SETTINGS);
+    this.settings = rows.map(({ setting }) => settingFlag(setting)).join(" ");
     await client.end();
   }
 
@@ -175,7 +185,10 @@ export class Database {
   private clientOf(database: string, options: string = ""): pg.Client {
     const url = this.urlOf(database);
     // Nothing here has to survive a crash of the server.
-    url.searchParams.set("options", `-c synchronous_commit=off ${url.searchParams.get("options") ?? ""} ${options}`);
+    url.searchParams.set(
+      "options",
+      `-c synchronous_commit=off ${this.settings} ${url.searchParams.get("options") ?? ""} ${options}`,
+    );
     return new this.driver.Client({ connectionString: url.href }).on("error", () => {});
   }
 

@@ -6,10 +6,11 @@
  * do. The server's timers cannot end such a wait, because they run in real time, so we cancel the statement ourselves
  * when it is in a deadlock or its timeout has passed, and give the client the server's usual error.
  *
- * If a commit wakes several statements that wait for one row, they race, and the seed does not decide who wins. So while
- * a statement waits, we hold back others with the same SQL, and let them in one by one. That cannot cause a wrong result,
- * because to the server and the client it is only a slow network.
+ * If a commit wakes several statements that wait for one row, they race inside the server, and the seed does not decide
+ * who wins. The order of the lock's queue does not help, because the waiters leave that queue to find the row's new version.
  */
+
+import { setImmediate } from "node:timers/promises";
 
 import type pg from "pg";
 
@@ -31,12 +32,13 @@ const PORT = 5432;
 const STATEMENT_MS = 60_000;
 /** A query of the test tries again and again to get a lock. The pauses double up to this much virtual time. */
 const LONGEST_RETRY_MS = 5000;
-/**
- * The longest virtual time for which a statement is held back. With the same parameters it would have to wait anyway, so
- * that limit is longer than any fault. With other parameters it may be after another row.
- */
-const HOLD_MS = { same: 60_000, similar: 1000 };
 const LOCK_NOT_AVAILABLE = "55P03";
+/**
+ * Undoes what a query of the test has done to its session, which later runs use too. `DISCARD ALL` would also drop our
+ * own prepared statements.
+ */
+const RESET_SESSION =
+  "RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; CLOSE ALL; DISCARD TEMP; SELECT pg_advisory_unlock_all()";
 
 const BLOCKERS = `
   SELECT pid, pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) AS blockers FROM unnest($1::int[]) pid`;
@@ -64,20 +66,18 @@ class PostgresHost {
   private readonly sessions = new Set<Session>();
   /** The sessions that wait for a lock, in the order in which they began to. */
   private readonly waiting = new Set<Session>();
-  /** The sessions whose statements we hold back, oldest first. */
-  private readonly held = new Set<Session>();
   /** For each session whose timeout is running, the function that cancels the timer. */
   private readonly timers = new Map<Session, () => void>();
   /** How many connections each host has opened. */
   private readonly counts = new Map<string, number>();
-  private lastBlockers: Blockers = new Map();
   private lastWork: Promise<unknown> = Promise.resolve();
 
   constructor(world: World, database: Database) {
     this.world = world;
     this.database = database;
     const host = new AppHost(world, { name: HOST, index: 0, isReliable: true, main: () => {} });
-    // A test may end without ever using this host.
+    // A run fails if the test returns in the step in which it has added a host, because it has then forgotten an
+    // `await`. The test has not added this host, so we exempt the host from that check.
     host.addedAtStep = -1;
     this.process = host.process;
     this.process.tcp.listen(PORT, { accept: (end) => this.accept(end), narrates: true });
@@ -93,7 +93,7 @@ class PostgresHost {
       try {
         return await monitor.query(sql, [...values]);
       } finally {
-        await monitor.query("COMMIT");
+        await monitor.query(`COMMIT; ${RESET_SESSION}`);
       }
     };
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, LONGEST_RETRY_MS)) {
@@ -115,41 +115,14 @@ class PostgresHost {
     const receive = async (bytes: Buffer): Promise<void> => {
       await session.receive(bytes);
       if (session.cancels !== undefined) await this.cancel(session.cancels);
-      else if (session.unsent.length > 0 && !this.held.has(session)) this.admit(session);
     };
     end.handler = { onData: (bytes) => this.inLockStep(() => receive(bytes)), onEnd: abandon, onError: abandon };
   }
 
-  private admit(session: Session): void {
-    const rival = this.rivalOf(session);
-    if (rival === undefined) return this.forward(session);
-    this.held.add(session);
-    session.log?.onWait(`behind ${rival.name}`);
-    const isSame = rival.request.equals(session.request);
-    // A timeout counts only in the server, so a long hold would postpone it.
-    const { lockMs, statementMs } = session.timeouts!;
-    this.setTimer(session, HOLD_MS[isSame && lockMs + statementMs === 0 ? "same" : "similar"], () =>
-      this.forward(session),
-    );
-  }
-
-  /** Returns the waiting session behind which this one has to queue. A session that others wait for never queues. */
-  private rivalOf({ backend, sql }: Session): Session | undefined {
-    if (backend!.isBusy || [...this.lastBlockers.values()].flat().includes(backend!.pid)) return undefined;
-    return [...this.waiting].find((other) => other.sql === sql);
-  }
-
-  private forward(session: Session): void {
-    if (this.held.delete(session)) this.timers.get(session)?.();
-    session.forward();
-  }
-
   private async cancel(pid: number): Promise<void> {
     const session = [...this.sessions].find(({ backend }) => backend?.pid === pid);
-    if (session === undefined) return;
-    if (this.held.has(session)) this.forward(session);
-    await this.settle();
-    if (this.waiting.has(session)) await session.cancel("57014", "canceling statement due to user request");
+    if (session !== undefined && this.waiting.has(session))
+      await session.cancel("57014", "canceling statement due to user request");
   }
 
   /** Stops virtual time until some real work, and all that it causes in the server, has ended. */
@@ -164,10 +137,10 @@ class PostgresHost {
   }
 
   private async settle(): Promise<void> {
-    const blockers = (this.lastBlockers = await this.untilQuiet());
+    const blockers = await this.untilQuiet();
     // The statement that has released a lock comes before those that waited for it.
     for (const session of [...[...this.sessions].filter((each) => !this.waiting.has(each)), ...this.waiting]) {
-      if ((await session.flush()) && !this.held.has(session)) {
+      if (await session.flush()) {
         this.waiting.delete(session);
         this.startIdleTimeout(session);
       }
@@ -179,14 +152,13 @@ class PostgresHost {
   /** Does one thing after which more statements may run, and returns false if there is none. */
   private async unblock(blockers: Blockers): Promise<boolean> {
     const ended = [...this.sessions].find(({ isOver }) => isOver);
-    const next = [...this.held].find((session) => this.rivalOf(session) === undefined);
     if (ended !== undefined) await this.close(ended);
-    else if (this.victimOf(blockers) !== undefined) {
+    else if (this.victimOf(blockers) === undefined) return false;
+    else {
       // The server resolves a cycle that only goes through a queue by itself, after a real second, and aborts nobody.
       const victim = this.victimOf(await this.blockers("holders", [...blockers.keys()]));
       await victim?.cancel("40P01", "deadlock detected");
-    } else if (next === undefined) return false;
-    else this.forward(next);
+    }
     return true;
   }
 
@@ -206,7 +178,8 @@ class PostgresHost {
       // The server looks at one backend after the other, so an answer about several counts only if it comes twice.
       const answer = JSON.stringify([...blockers]);
       const isQuiet = [...blockers.values()].every((pids) => pids.length > 0);
-      if (isQuiet && (busy.length === 1 || answer === before)) return blockers;
+      // What a backend sent before it began to wait may still be unread in its socket. Node reads it before an immediate.
+      if (isQuiet && (busy.length === 1 || answer === before)) return setImmediate(blockers);
       before = answer;
     }
     throw new Error(`PostgreSQL has not answered a statement within ${STATEMENT_MS} ms of real time`);
@@ -234,7 +207,7 @@ class PostgresHost {
     this.waiting.add(session);
     const pids = blockers.get(session.backend!.pid) ?? [];
     const holders = [...this.sessions].filter(({ backend }) => backend !== undefined && pids.includes(backend.pid));
-    session.log?.onWait(`for a lock of ${holders.map(({ name }) => name).join(" and ") || "a prepared transaction"}`);
+    session.log?.onWait(holders.map(({ name }) => name).join(" and ") || "a prepared transaction");
     const { lockMs, statementMs } = session.timeouts!;
     if (lockMs > 0 && (statementMs === 0 || lockMs < statementMs))
       this.setTimer(session, lockMs, () =>
@@ -270,7 +243,7 @@ class PostgresHost {
     session.isAbandoned = true;
     session.end.close();
     this.timers.get(session)?.();
-    for (const each of [this.sessions, this.waiting, this.held, this.timers]) each.delete(session);
+    for (const each of [this.sessions, this.waiting, this.timers]) each.delete(session);
     if (backend === undefined) return;
     if (backend.status !== "I") this.world.note(HOST, `${name}: is closed, so its transaction rolls back`);
     await this.database.release(backend);

@@ -5,7 +5,7 @@ import type { End } from "../tcp.ts";
 import type { Backend, Timeouts } from "./backend.ts";
 import type { Database } from "./database.ts";
 import { StatementLog } from "./statement-log.ts";
-import { errorMessage, fieldOf, Framer, stringsOf, typeOf } from "./wire.ts";
+import { errorMessage, fieldOf, Framer, settingFlag, stringsOf, typeOf } from "./wire.ts";
 
 /** The numbers with which a client's first message asks for something other than a login. */
 const CANCEL_REQUEST = 80_877_102;
@@ -23,13 +23,6 @@ export class Session {
   isAbandoned = false;
   /** The backend whose statement this client wants to cancel. That is all that such a connection does. */
   cancels: number | undefined;
-  /** The client's messages that the server has not got yet. */
-  readonly unsent: Buffer[] = [];
-  /** The latest statement's text, and the bytes in which it came, which include its parameters. */
-  sql = "";
-  request: Buffer = Buffer.alloc(0);
-  /** The SQL of each prepared statement, by its name. */
-  private readonly prepared = new Map<string, string>();
   private readonly database: Database;
   private readonly framer = new Framer();
   private hasListened = false;
@@ -46,11 +39,11 @@ export class Session {
   }
 
   get isOver(): boolean {
-    const { backend, unsent } = this;
-    return backend?.isClosed === true || (this.isAbandoned && backend?.isBusy !== true && unsent.length === 0);
+    const { backend } = this;
+    return backend?.isClosed === true || (this.isAbandoned && backend?.isBusy !== true);
   }
 
-  /** Logs the client in, or collects its messages in `unsent`. */
+  /** Logs the client in, or passes its messages on to the server. */
   async receive(bytes: Buffer): Promise<void> {
     const { framer } = this;
     framer.push(bytes);
@@ -60,20 +53,15 @@ export class Session {
       if (first === undefined || this.isAbandoned) return;
       await this.start(first);
     }
+    const messages: Buffer[] = [];
     for (let message = framer.next(); message !== undefined; message = framer.next()) {
       this.isAbandoned ||= typeOf(message) === "X";
       if (this.isAbandoned) break;
       this.maySetTimeouts ||= /_timeout/i.test(message.toString("latin1"));
-      this.noteSql(message);
-      this.log?.onRequest(message, this.sql);
-      this.unsent.push(message);
+      this.log?.onRequest(message);
+      messages.push(message);
     }
-    this.request = bytes;
-  }
-
-  /** Passes the received messages on to the server. */
-  forward(): void {
-    this.backend!.send(this.unsent.splice(0));
+    if (messages.length > 0) this.backend.send(messages);
   }
 
   /** Cancels the statement that waits for a lock, and resolves when the server has reported that. */
@@ -107,15 +95,6 @@ export class Session {
     return messages.length > 0;
   }
 
-  /** Finds the SQL of a Query, Parse or Bind. */
-  private noteSql(message: Buffer): void {
-    const type = typeOf(message);
-    if (!"QPB".includes(type)) return;
-    const [first = "", second = ""] = stringsOf(message);
-    if (type === "P") this.prepared.set(first, second);
-    this.sql = type === "Q" ? first : (this.prepared.get(type === "P" ? first : second) ?? "");
-  }
-
   /** Answers a client's first message. Whatever user and database it names, it gets ours, and needs no password. */
   private async start(message: Buffer): Promise<void> {
     const code = message.readUInt32BE(4);
@@ -125,7 +104,14 @@ export class Session {
       this.isAbandoned = true;
       return;
     }
-    this.backend = await this.database.acquire(optionsOf(stringsOf(message, 8)));
+    try {
+      this.backend = await this.database.acquire(optionsOf(stringsOf(message, 8)));
+    } catch (error) {
+      // If the server refuses the login, for example with "too many clients", that is for the application to handle.
+      if (!(error instanceof this.database.driver.DatabaseError)) throw error;
+      this.isAbandoned = true;
+      return this.end.write(errorMessage("FATAL", error.code!, error.message));
+    }
     this.timeouts = this.backend.initialTimeouts;
     this.end.write(Buffer.concat(this.backend.greeting));
   }
@@ -136,7 +122,7 @@ function optionsOf(parameters: readonly string[]): string {
   const flags = parameters.flatMap((name, i) => {
     if (i % 2 === 1 || ["", "user", "database"].includes(name)) return [];
     const value = parameters[i + 1] ?? "";
-    return name === "options" ? value : `-c ${name}=${value.replaceAll(/[\s\\]/g, "\\$&")}`;
+    return name === "options" ? value : settingFlag(`${name}=${value}`);
   });
   return flags.join(" ");
 }

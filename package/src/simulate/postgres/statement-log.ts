@@ -14,6 +14,8 @@ export class StatementLog {
   private latest = "";
   /** The statements that have not ended, oldest first. `S` stands for a Sync, `Q` for a Query and `E` for an Execute. */
   private readonly pending: { readonly type: string; readonly text: string }[] = [];
+  /** The SQL of each prepared statement, by its name. */
+  private readonly prepared = new Map<string, string>();
   private rows: string[] = [];
   private results: string[] = [];
 
@@ -21,9 +23,14 @@ export class StatementLog {
     this.note = note;
   }
 
-  onRequest(message: Buffer, sql: string): void {
+  onRequest(message: Buffer): void {
     const type = typeOf(message);
-    if ("QPB".includes(type)) this.latest = shortened(sql);
+    if ("QPB".includes(type)) {
+      // A Query begins with its SQL, a Parse with a name and its SQL, and a Bind has that name in second place.
+      const [first = "", second = ""] = stringsOf(message);
+      if (type === "P") this.prepared.set(first, second);
+      this.latest = shortened(type === "Q" ? first : (this.prepared.get(type === "P" ? first : second) ?? ""));
+    }
     if ("QES".includes(type)) this.pending.push({ type, text: this.latest });
     if (type !== "B") return;
     // A Bind holds two names, the formats of its parameters, and then their values.
@@ -46,8 +53,8 @@ export class StatementLog {
     } else if (type === "Z") this.finish(pending.findIndex((each) => each.type !== "E") + 1);
   }
 
-  onWait(reason: string): void {
-    this.note(`${this.pending[0]?.text ?? this.latest} → waits ${reason}`);
+  onWait(holder: string): void {
+    this.note(`${this.pending[0]?.text ?? this.latest} → waits for a lock of ${holder}`);
   }
 
   /** Writes the line of the oldest statement, and forgets `count` statements, because an error skips those after it. */

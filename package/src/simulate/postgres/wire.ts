@@ -60,3 +60,8 @@ export function valuesOf(message: Buffer, start: number = 5): (Buffer | undefine
     return length < 0 ? undefined : message.subarray(at - length, at);
   });
 }
+
+/** Turns a setting such as `work_mem=1MB` into a flag for a login's `options` parameter. */
+export function settingFlag(setting: string): string {
+  return `-c ${setting.replaceAll(/[\s\\]/g, "\\$&")}`;
+}
