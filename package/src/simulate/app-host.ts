@@ -37,6 +37,7 @@ export interface HostDefinition<Result> {
   readonly main: ((self: Self) => Result | Promise<Result>) | string;
   readonly env?: HostOptions["env"];
   readonly ownPackages?: HostOptions["ownPackages"];
+  readonly listens?: HostOptions["listens"];
 }
 
 export class AppHost<Result> implements WorldNode {
@@ -128,7 +129,9 @@ export class AppHost<Result> implements WorldNode {
   private runProgram(process: AppProcess, file: string): Promise<void> {
     const modules = new OwnModules(file, this.definition.ownPackages ?? []);
     // The cast is safe because a host with an entry file has no result.
-    const supervisor = new Supervisor(process, file, () => this.resolve(undefined as Result));
+    const supervisor = new Supervisor(process, this.definition.listens === true, () =>
+      this.resolve(undefined as Result),
+    );
     process.supervisor = supervisor;
     return supervisor.watch(modules.load(process));
   }

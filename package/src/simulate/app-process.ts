@@ -50,7 +50,7 @@ export class AppProcess implements Process<Vocabulary> {
   /** The process's own `process.env`, if it has one. */
   env: NodeJS.ProcessEnv | undefined;
   /** Decides what follows the end of a process that was started from an entry file. See `supervisor.ts`. */
-  supervisor: { readonly isStarting: boolean; onSuccess(): void; onFailure(error: unknown): void } | undefined;
+  supervisor: { onError(error: unknown): void; exit(code: unknown): never } | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */
@@ -150,8 +150,9 @@ export class AppProcess implements Process<Vocabulary> {
 
   /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
   fail(error: unknown): void {
-    if (this.supervisor?.isStarting === true) this.supervisor.onFailure(error);
-    else if (this.isAlive) this.world.fail(error, this.name);
+    if (!this.isAlive) return;
+    if (this.supervisor === undefined) this.world.fail(error, this.name);
+    else this.supervisor.onError(error);
   }
 
   stop(): void {

@@ -46,8 +46,11 @@ const RESOURCES: readonly (readonly [RegExp, Route])[] = [
 /** The functions of `node:fs` that change nothing. */
 const READS = /^(read|[fl]?stat|access|exists|realpath|opendir|openAsBlob|close|glob|createReadStream)/;
 
-/** Matches the stack frames of tools that compile a module on the code's behalf, and cache the result in a file. */
+/** Matches the stack frames of tools that write their cache of compiled modules without having been called by Node's loader. */
 const TOOLING = /node_modules[\\/](@?vitest|vite|@?jest|tsx)/;
+
+/** Matches the stack frames from which Node calls a loader. From `_compile`, it calls the module's own code instead. */
+const CALLS_LOADER = /^(?!.*_compile).*node:internal\/modules\/(customization_hooks|cjs\/loader)/;
 
 /** The operating system's side of a socket. That of a TLS socket wraps a plain one. */
 interface Handle {
@@ -59,7 +62,8 @@ const unconnected = new WeakSet<object>();
 
 export function patchEscapes(patches: Patches): void {
   const forbid = (owner: object, name: string, route: Route, call: string): void =>
-    patches.divert(owner, name, (process) => {
+    patches.divert(owner, name, (process, _, original) => {
+      if (isLoaderAtWork()) return outside(original);
       throw escape(process, route, call);
     });
   for (const name of ["connect", "createServer"]) forbid(http2, name, "HTTP/2", name);
@@ -71,7 +75,9 @@ export function patchEscapes(patches: Patches): void {
       patches.divert(owner, name, (process, [fd, flags], original) => {
         // Standard output and standard error are harmless, and `patchOutput` has redirected them.
         if (fd === 1 || fd === 2 || (/^open(Sync)?$/.test(name) && isReadOnly(flags))) return original();
-        if (TOOLING.test(callerOfPatch())) return outside(original);
+        // Many programs make sure at their start that a folder exists, which changes nothing if it does.
+        if (name.startsWith("mkdir") && fs.existsSync(fd as fs.PathLike)) return original();
+        if (isLoaderAtWork()) return outside(original);
         throw escape(process, "a file", name);
       });
     }
@@ -94,7 +100,7 @@ export function checkResource(process: AppProcess, type: string, resource: objec
     unconnected.add(Object.assign(resource, { connect, connect6: connect }));
   }
   const route = RESOURCES.find(([pattern]) => pattern.test(type))?.[1];
-  if (route !== undefined) escape(process, route, type);
+  if (route !== undefined && !isLoaderAtWork()) escape(process, route, type);
 }
 
 /** Fails the run and returns the error. The run fails even if the user's code catches that error and carries on. */
@@ -102,7 +108,8 @@ export function escape(process: AppProcess, route: Route, call: string): EscapeE
   const error = new EscapeError(
     `Code on the host "${process.name}" escaped the simulation through ${route} (${call}). ${ADVICE[route]}`,
   );
-  process.fail(error);
+  // We bypass the supervisor, which would restart a program that fails during its start, and so hide the escape.
+  if (process.isAlive) process.world.fail(error, process.name);
   return error;
 }
 
@@ -117,15 +124,22 @@ function isReadOnly(flags: unknown): boolean {
   return typeof flags !== "string" || !/[wa+]/.test(flags);
 }
 
-/** Returns the stack frame that called a patched function. */
-function callerOfPatch(): string {
+/**
+ * Whether the running code belongs to a module loader, such as tsx or @babel/register. A loader runs on the host that
+ * imports a module, but its compiler's threads, child processes and cache files are no part of the application.
+ */
+function isLoaderAtWork(): boolean {
   // Formatting a stack may itself read source maps, which must not count as an escape.
   const stack = outside(() => {
-    const trace = { stack: "" };
-    Error.captureStackTrace(trace, callerOfPatch);
+    const [trace, limit] = [{ stack: "" }, Error.stackTraceLimit];
+    Error.stackTraceLimit = Infinity;
+    Error.captureStackTrace(trace, isLoaderAtWork);
+    Error.stackTraceLimit = limit;
     return trace.stack;
   });
-  // The first three lines are the stack's title, the patch and its proxy. Jest writes through a library.
+  // The first three lines are the stack's title and two frames of our own. Jest writes through a library.
   const frames = stack.split("\n").slice(3);
-  return frames.find((frame) => !frame.includes("write-file-atomic")) ?? "";
+  const caller = frames.find((frame) => !frame.includes("write-file-atomic"));
+  const innermostLoad = frames.find((frame) => frame.includes("node:internal/modules/"));
+  return TOOLING.test(caller ?? "") || CALLS_LOADER.test(innermostLoad ?? "");
 }

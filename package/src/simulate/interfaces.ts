@@ -60,6 +60,12 @@ export interface HostOptions {
    * those that keep global state, such as `prom-client`. All other packages are shared.
    */
   readonly ownPackages?: readonly string[] | undefined;
+  /**
+   * For a host with an entry file: says that the program is a server, whose start lasts until it listens. A program is
+   * restarted if a fault makes it fail during its start, which by default ends with its top-level code. So set this
+   * if the file calls a function such as `bootstrap()` without awaiting it.
+   */
+  readonly listens?: boolean | undefined;
 }
 
 /**
@@ -117,7 +123,7 @@ export interface Network {
 export interface PostgresOptions {
   /**
    * The server's address, with a role that may create databases. The simulation works in databases of its own, and
-   * drops them at its end. It does not change the database in this URL.
+   * drops them at its end. It does not change the database in this URL. Your own SQL runs with all of this role's rights.
    */
   readonly url: string;
   /**

@@ -111,19 +111,67 @@ test("a fault excuses a server's uncaught error only until it listens", async (t
   const main = project(t, {
     "main.js": `fetch("http://test").then(() => ${HTTP}.createServer(() => boom).listen(80));`,
   });
-  const { message } = await failureOf(CALM, async ({ host, serve, network }) => {
-    serve(() => new Response());
-    const server = await sleep(1000, host("server", main));
-    network.isolate("server");
-    server.restart();
-    await sleep(15_000).then(network.heal);
-    await ask("server");
+  const reportOf = async (listens: boolean): Promise<string> => {
+    const { message } = await failureOf(CALM, async ({ host, serve, network }) => {
+      serve(() => new Response());
+      host("server", main, { listens });
+      network.isolate("server");
+      await sleep(15_000).then(network.heal);
+      await ask("server");
+    });
+    return message;
+  };
+  assert.match(await reportOf(true), /on the host "server".*\n.*boom[^]*server +exits: fetch failed/);
+  // The file has listened in the runs above. A fresh process would not know that, so it must make no difference.
+  assert.match(await reportOf(false), /on the host "server".*\n.*fetch failed[^]*pass \{ listens: true \}/);
+});
+
+test("a fault does not excuse an escape during a program's start", async (t) => {
+  const main = project(t, { "main.js": 'fetch("http://test").catch(() => require("child_process").exec("true"));' });
+  const { message } = await failureOf(CALM, async ({ host, network }) => {
+    host("a", main, { listens: true });
+    network.isolate("a");
+    await sleep(15_000);
   });
-  assert.match(message, /on the host "server".*\n.*boom[^]*server +exits: fetch failed/);
+  assert.match(message, /through a child process/);
+});
+
+test("a loader may use threads, child processes and files, but the module that it loads may not", async (t) => {
+  const uses = [
+    'new (require("worker_threads").Worker)("", { eval: true });',
+    'require("child_process").execSync("exit 0");',
+    'require("fs").writeFileSync(__dirname + "/cache", "");',
+  ];
+  const main = project(t, {
+    "main.js": 'require("./app.compiled");',
+    "app.compiled": "",
+    "loader.js": `require.extensions[".compiled"] = (module, file) => { ${uses.join("")} module._compile(process.env.CODE, file); };`,
+  });
+  createRequire(main)("./loader.js");
+  const running =
+    (CODE: string): Body =>
+    ({ hosts }) =>
+      hosts(1, main, { env: { CODE } });
+  await simulate(CALM, running(""));
+  for (const code of uses) assert.match((await failureOf(CALM, running(code))).message, /escaped the simulation/);
+});
+
+test("a program can load its own .env file, and make sure that a folder exists", async (t) => {
+  const main = project(t, {
+    "main.js": `process.loadEnvFile(__dirname + "/.env");
+      require("fs").mkdirSync(__dirname, { recursive: true });
+      require("assert").equal(process.env.WHO + process.env.WHAT, "ab");`,
+    ".env": "WHO=b\nWHAT=b",
+  });
+  await simulate(CALM, ({ hosts }) => hosts(2, main, { env: { WHO: "a" } }));
+  assert.equal(process.env["WHAT"], undefined);
 });
 
 test("an entry file that cannot run says why", async (t) => {
   const cases: [string, RegExp][] = [
+    [project(t, { "main.js": "process.exitCode = 3; process.exit()" }), /exited with the code 3[^]*\nRepeat it/],
+    [project(t, { "main.js": "require('fs').mkdirSync(__dirname + '/new')" }), /through a file/],
+    [project(t, { "main.js": "process.on('uncaughtException', () => {}); boom" }), /uncaughtException is ignored/],
     ["no-such.js", /there is no entry file/],
     [project(t, { "main.js": "throw new Error('boom')" }), /on the host "a".*\n.*boom/],
     [project(t, { "main.cjs": "require('./a.mjs')", "a.mjs": "" }), /a.mjs is an ES module/],

@@ -10,28 +10,24 @@ import { tcpOf } from "./tcp.ts";
 
 /** How long after its exit a program is started again. */
 const RESTART_MS = 1000;
-/** The entry files that have listened on a port, in any run. */
-const servers = new Set<string>();
 
 export class Supervisor {
   private readonly process: AppProcess;
-  private readonly file: string;
+  private readonly listens: boolean;
   private readonly onDone: () => void;
   private readonly startMs: number;
+  private readonly exitCodeAtStart = globalThis.process.exitCode;
   private isLoaded = false;
 
-  /** @param onDone - Called if the program exits with the code 0. */
-  constructor(process: AppProcess, file: string, onDone: () => void) {
+  /**
+   * @param listens - Whether the test has said that the program is a server.
+   * @param onDone - Called if the program exits with the code 0.
+   */
+  constructor(process: AppProcess, listens: boolean, onDone: () => void) {
     this.process = process;
-    this.file = file;
+    this.listens = listens;
     this.onDone = onDone;
     this.startMs = process.world.now;
-    process.tcp.onListening = () => servers.add(file);
-  }
-
-  /** A server has started when it listens, and any other program when its top-level code has ended. */
-  get isStarting(): boolean {
-    return this.process.tcp.ports.size === 0 && (!this.isLoaded || servers.has(this.file));
   }
 
   async watch(loading: Promise<void>): Promise<void> {
@@ -39,17 +35,44 @@ export class Supervisor {
     this.isLoaded = true;
   }
 
-  onSuccess(): void {
-    if (!this.process.isAlive) return;
-    this.stop("exits");
-    this.onDone();
+  /** Handles an uncaught error. A program is starting until it listens, or until its top-level code has ended if it is no server. */
+  onError(error: unknown): void {
+    const { world, name, tcp } = this.process;
+    if (tcp.ports.size === 0 && this.hasMetFault) {
+      if (!this.isLoaded || this.listens) return this.restart(error);
+      world.note(
+        name,
+        "fails. If it is a server that was still starting, pass { listens: true } to have it restarted.",
+      );
+    }
+    world.fail(error, name);
   }
 
-  onFailure(error: unknown): void {
-    const { world, name, tcp, isAlive } = this.process;
-    if (!isAlive) return;
-    // A fault can explain the failure only if the program has used the network, and has lived during that fault.
-    if (!tcp.hasConnected || world.disturbedUntilMs < this.startMs) return world.fail(error, name);
+  /** Ends the program as `process.exit` does. Nobody reports the error that this throws, because the process is dead. */
+  exit(given: unknown): never {
+    const { world, name, isAlive } = this.process;
+    // Node does not let us replace `process.exitCode`, so a program sets that of the real process, and we set it back.
+    const assigned = process.exitCode === this.exitCodeAtStart ? 0 : process.exitCode;
+    process.exitCode = this.exitCodeAtStart;
+    const code = Number(given ?? assigned ?? 0);
+    const error = new Error(`the process exited with the code ${code}`);
+    if (!isAlive) throw error;
+    if (code === 0) {
+      this.stop("exits");
+      this.onDone();
+    } else if (this.hasMetFault) this.restart(error);
+    else world.fail(error, name);
+    throw error;
+  }
+
+  /** A fault can explain a failure only if the program has used the network, and has lived during that fault. */
+  private get hasMetFault(): boolean {
+    const { tcp, world } = this.process;
+    return tcp.hasConnected && world.disturbedUntilMs >= this.startMs;
+  }
+
+  private restart(error: unknown): void {
+    const { world, name, tcp } = this.process;
     this.stop(`exits: ${messageOf(error)}`);
     world.after(RESTART_MS, () => {
       // The test may have restarted the host in the meantime.

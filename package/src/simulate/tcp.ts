@@ -58,7 +58,6 @@ export class Tcp {
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();
   hasConnected = false;
-  onListening: () => void = () => {};
   readonly process: Owner;
   /** Each function answers a connection that waits for the first listener. */
   private readonly early = new Set<() => void>();
@@ -84,7 +83,6 @@ export class Tcp {
 
   listen(port: number, listener: Listener): void {
     this.ports.set(port, listener);
-    this.onListening();
     for (const answer of this.early) this.process.world.after(0, answer);
   }
 
@@ -177,7 +175,10 @@ export class End {
     this.hasEnded = true;
   }
 
-  /** Closes this end. What it has written still arrives, and data that reaches it later is answered with a reset. */
+  /**
+   * Closes this end. What it has written still arrives, and data that reaches it later is answered with a reset.
+   * @param isReset - By default, the peer gets a reset only if it waits for room to write, because it would wait for ever.
+   */
   close(isReset: boolean = this.peer.onRoom !== undefined): void {
     if (this.process === undefined) return;
     if (isReset) this.pipe.send("reset");

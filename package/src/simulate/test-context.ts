@@ -104,14 +104,16 @@ export function createContext(
 }
 
 function checkHostOptions(options: HostOptions, isFile: boolean): void {
-  checkOptionNames(options, { reliable: true, env: true, ownPackages: true });
-  const { reliable = false, env = {}, ownPackages } = options;
+  checkOptionNames(options, { reliable: true, env: true, ownPackages: true, listens: true });
+  const { reliable = false, env = {}, ownPackages, listens } = options;
   const hasStrings = (values: object): boolean => Object.values(values).every((value) => typeof value === "string");
   if (typeof reliable !== "boolean") throw new TypeError("reliable must be true or false");
   if (typeof env !== "object" || !hasStrings(env))
     throw new TypeError("env must be an object whose values are strings");
   if (ownPackages !== undefined && !(isFile && Array.isArray(ownPackages) && hasStrings(ownPackages)))
     throw new TypeError("ownPackages must be an array of names, and needs a host with an entry file");
+  if (listens !== undefined && !(isFile && typeof listens === "boolean"))
+    throw new TypeError("listens must be true or false, and needs a host with an entry file");
 }
 
 function createNetwork(world: World): Network {

@@ -1,6 +1,8 @@
 /** Gives each simulated host its own view of Node's `process`. */
 
+import fs from "node:fs";
 import os from "node:os";
+import util from "node:util";
 
 import { escape } from "./escapes.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
@@ -14,14 +16,19 @@ export function patchProcess(patches: Patches): void {
     patches.divertValue(each, "pid", ({ pid }) => pid);
     patches.divertValue(each, "env", ({ env }) => env);
     for (const name of ["on", "addListener", "prependListener"])
-      patches.divert(each, name, (_, [event], original) => (LIFE_EVENTS.test(String(event)) ? each : original()));
+      patches.divert(each, name, (host, [event], original) => {
+        if (event === "uncaughtException" || event === "unhandledRejection")
+          host.world.note(host.name, `its handler for ${event} is ignored, so that no error goes unnoticed`);
+        return LIFE_EVENTS.test(String(event)) ? each : original();
+      });
   }
-  patches.divert(process, "exit", (host, [code = 0]) => {
+  patches.divert(process, "exit", (host, [code]) => {
     if (host.supervisor === undefined) throw escape(host, "the real process", "process.exit");
-    const error = new Error(`the process exited with the code ${String(code)}`);
-    if (Number(code) === 0) host.supervisor.onSuccess();
-    else host.supervisor.onFailure(error);
-    // The call must not return. Nobody reports this error, because the process is dead.
-    throw error;
+    host.supervisor.exit(code);
+  });
+  patches.divert(process, "loadEnvFile", ({ env }, [file = ".env"], original) => {
+    if (env === undefined) return void original();
+    // As in Node, a variable that is already set wins over the file.
+    Object.assign(env, { ...util.parseEnv(fs.readFileSync(file as fs.PathLike, "utf8")), ...env });
   });
 }
