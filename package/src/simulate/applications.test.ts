@@ -143,7 +143,7 @@ test("a library's pool of random bytes causes a warning, but no failure and no d
     log(ids[0]!);
     assert.equal(new Set(ids).size, 50);
   };
-  for (let i = 0; i < 5; i++) await simulate({ seed: 1, faults: [] }, body);
+  for (let i = 0; i < 16; i++) await simulate({ seeds: 3, faults: [] }, body);
   assert.match(String(warn.mock.calls[0]?.arguments[0]), /repeats its timing, but not all of its values/);
   const error = await failureOf(CALM, () => assert.fail(`boom ${id()}`));
   assert.match(error.message, /^Seed 1 failed[^]*boom[^]*Repeat it/);

@@ -10,6 +10,6 @@ export type Body = (context: TestContext) => unknown;
 export async function failureOf(options: SimulateOptions, body: Body): Promise<SimulationFailure> {
   const error = await simulate(options, body).catch((thrown: unknown) => thrown);
   assert.ok(error instanceof SimulationFailure, `the simulation ended with ${String(error)}`);
-  if (error.traceFile !== undefined) fs.rmSync(path.dirname(error.traceFile), { recursive: true });
+  if (error.timelineFile !== undefined) fs.rmSync(path.dirname(error.timelineFile), { recursive: true });
   return error;
 }

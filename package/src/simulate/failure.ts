@@ -19,6 +19,11 @@ import { TEST } from "./world.ts";
 const LAST_LINES = 60;
 const NEAR_FAULT = 6;
 
+interface Files {
+  timelineFile?: string;
+  traceFile?: string;
+}
+
 /** The error with which `simulate` rejects. Its `cause` is the error that your code threw. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
@@ -28,24 +33,27 @@ export class SimulationFailure extends Error {
   declare readonly faults: readonly string[];
   /** Everything that the hosts did, line by line. */
   declare readonly timeline: readonly string[];
+  /** A text file with the whole timeline. There is none if no timeline was recorded, or after an escape. */
+  declare readonly timelineFile: string | undefined;
   /** The file that `quorate lab` opens. There is none if the run could not be repeated. */
   declare readonly traceFile: string | undefined;
 
   /** @internal */
-  constructor(message: string, outcome: Outcome, traceFile?: string) {
+  constructor(message: string, outcome: Outcome, { timelineFile, traceFile }: Files = {}) {
     super(message, outcome.failure && { cause: outcome.failure.error });
     this.seed = outcome.seed;
     // These properties are not enumerable, because test runners would otherwise print them a second time.
     Object.defineProperties(this, {
       faults: { value: outcome.injected.map(({ text }) => text) },
       timeline: { value: timelineText(outcome.timeline) },
+      timelineFile: { value: timelineFile },
       traceFile: { value: traceFile },
     });
   }
 }
 
 const ID_ADVICE =
-  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it. Nor does the seed decide which of several statements that wait for one row gets it first.";
 const STATE_ADVICE = `Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
 
 type Replay = "same" | "similar" | "different" | "spoiled";
@@ -60,29 +68,38 @@ const REPLAYS: Record<Replay, readonly string[]> = {
 };
 
 /**
- * Describes a failed run, and writes its trace if it has one.
- * @param faultsBefore - The number of faults before shrinking.
+ * Describes a failed run, and writes its timeline and its trace to files.
  * @param replay - What happened when the seed was run again.
+ * @param shrinking - How many faults the run had before shrinking, and whether shrinking came to its end.
  */
-export function failureOf(outcome: Outcome, faultsBefore: number, replay: Replay): SimulationFailure {
+export function failureOf(
+  outcome: Outcome,
+  replay: Replay,
+  shrinking?: { readonly faultsBefore: number; readonly isComplete: boolean },
+): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
-  const traceFile = outcome.trace.length === 0 ? undefined : writeTrace(outcome);
+  const files = writeFiles(outcome);
+  const { timelineFile, traceFile } = files;
+  const count = `${injected.length} of ${shrinking?.faultsBefore ?? injected.length}`;
+  const faultsTitle =
+    shrinking?.isComplete === true
+      ? `Faults that matter (${count}):`
+      : `Faults (${count}; shrinking did not finish, so some may not matter):`;
   const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
   const lines = [
     `Seed ${seed} failed${where} after ${endMs} ms of virtual time:`,
     indented(errorText(outcome)),
     "",
-    injected.length === 0
-      ? "It fails without any injected fault."
-      : `Faults that matter (${injected.length} of ${faultsBefore}):`,
+    injected.length === 0 ? "It fails without any injected fault." : faultsTitle,
     ...injected.map(({ text }) => indented(text)),
     "",
     ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
     ...REPLAYS[replay],
     `${replay === "same" ? "Repeat" : "Try to repeat"} it with QUORATE_SEED=${seed} in the environment.`,
+    ...(timelineFile === undefined ? [] : [`Read the whole timeline in ${timelineFile}`]),
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
-  return new SimulationFailure(lines.join("\n"), outcome, traceFile);
+  return new SimulationFailure(lines.join("\n"), outcome, files);
 }
 
 /**
@@ -142,9 +159,10 @@ function indented(text: string): string {
   return text.replaceAll(/^(?=.)/gm, "  ");
 }
 
-/** Writes the file for the lab. Returns `undefined` if that fails, since the test's own failure matters more. */
-function writeTrace(outcome: Outcome): string | undefined {
-  const { seed, nodes, members, trace, injected } = outcome;
+/** Writes what the run has recorded into a new temporary folder. */
+function writeFiles(outcome: Outcome): Files {
+  const { seed, nodes, members, trace, timeline, injected } = outcome;
+  if (timeline.length + trace.length === 0) return {};
   const content: TraceFile = {
     format: "quorate-trace-1",
     title: `Seed ${seed}`,
@@ -157,10 +175,14 @@ function writeTrace(outcome: Outcome): string | undefined {
   };
   try {
     const directory = mkdtempSync(path.join(tmpdir(), "quorate-simulation-"));
-    const file = path.join(directory, `seed-${seed}.trace.json`);
-    writeFileSync(file, JSON.stringify(content));
-    return file;
+    const timelineFile = path.join(directory, `seed-${seed}.timeline.txt`);
+    writeFileSync(timelineFile, `${timelineText(timeline).join("\n")}\n`);
+    if (trace.length === 0) return { timelineFile };
+    const traceFile = path.join(directory, `seed-${seed}.trace.json`);
+    writeFileSync(traceFile, JSON.stringify(content));
+    return { timelineFile, traceFile };
   } catch {
-    return undefined;
+    // The test's own failure matters more than a full disk.
+    return {};
   }
 }

@@ -266,8 +266,13 @@ export class Faults {
       clock.faultMs += ms;
       text = `clock ${jumpText(ms)}`;
     }
-    this.record(listed, `${node}'s ${text}`);
-    this.world.note(node, `its ${text}`, "fault");
+    const announce = (): void => {
+      this.record(listed, `${node}'s ${text}`);
+      this.world.note(node, `its ${text}`, "fault");
+    };
+    // Most programs never call `io`, and their reports should not list a fault that had no effect.
+    if (kind === "slow-io") clock.onFirstSlowIo = announce;
+    else announce();
     this.active.set(fault, () => {
       const before = clock.wallMs;
       clock.repair();

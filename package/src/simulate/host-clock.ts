@@ -10,6 +10,8 @@ export class HostClock {
   testMs = 0;
   /** The longest time by which a call of `io` ends late. */
   latenessMs = 0;
+  /** Records the `slow-io` fault. The first call of `io` under that fault calls and removes this function. */
+  onFirstSlowIo: (() => void) | undefined;
 
   private readonly time: { readonly now: number };
   /** How much faster than virtual time the clock runs, in parts per thousand. */

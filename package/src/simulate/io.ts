@@ -16,6 +16,8 @@ export function io(): Promise<void> {
 function latenessMs(): number {
   const process = currentProcess();
   if (process === undefined || process.clock.latenessMs === 0) return 0;
+  process.clock.onFirstSlowIo?.();
+  process.clock.onFirstSlowIo = undefined;
   const random = process.random("timers");
   return random.chance(1, 3) ? 1 + random.below(process.clock.latenessMs) : 0;
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { simulate } from "../entries/testing.ts";
 import { type Body, failureOf } from "./failure.fixture.ts";
 
 async function withSeed<Result>(seed: number, task: () => Promise<Result>): Promise<Result> {
@@ -58,4 +59,46 @@ test("a fake that a crash has left locked is not reported as a failure without f
     hosts(1, () => (lock = lock.then(() => sleep(100))), { reliable: seed === 1 }),
   );
   assert.match(error.message, /host1 crashes[^]*a run has left something behind/);
+});
+
+test("a failure in any one run fails the search, and also the repetition of a seed", async (t) => {
+  t.mock.method(process, "emitWarning", () => {});
+  const check = async (): Promise<void> => {
+    let total = 0;
+    await simulate({ seeds: 4 }, () => sleep(++total));
+    for (let failing = 1; failing <= total; failing++) {
+      let runs = 0;
+      const error = await failureOf({ seeds: 4 }, () => sleep(++runs).then(() => assert.ok(runs !== failing, "boom")));
+      assert.match(error.message, /boom[^]*Try to repeat/);
+    }
+  };
+  await check();
+  for (const seed of [1, 4, 9]) await withSeed(seed, check);
+});
+
+test("the printed seed repeats a failure of the first seed that needs a warm cache", async () => {
+  let runs = 0;
+  assert.equal((await withSeed(1, () => failureOf({}, ({ seed }) => assert.ok(++runs === 1 || seed > 1)))).seed, 1);
+});
+
+test("a warning about values does not hide a later one about timing", async (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  let runs = 0;
+  await simulate({ seeds: 400 }, ({ seed, log }) => (seed < 200 ? log(`run ${++runs}`) : sleep(++runs)));
+  assert.deepEqual(
+    mock.calls.map((call) => /^Seed \d+ \w+/.exec(String(call.arguments[0]))?.[0]),
+    ["Seed 2 repeats", "Seed 202 ran"],
+  );
+});
+
+test("a report without shrinking says so, and lists no slow I/O if nobody has called io", async (t) => {
+  t.mock.method(process, "emitWarning", () => {});
+  const messages: string[] = [];
+  for (let seed = 1; seed <= 20; seed++) {
+    let runs = 0;
+    const body: Body = ({ hosts }) => hosts(5, () => sleep(100)).then(() => assert.ok(++runs > 1));
+    messages.push((await failureOf({ seed }, body)).message);
+  }
+  assert.match(messages.join(), /shrinking did not finish/);
+  assert.doesNotMatch(messages.join(), /that matter|calls of io/);
 });

@@ -11,17 +11,18 @@ import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { shrink, signatureOf } from "./shrink.ts";
 import type { Detail } from "./world.ts";
 
-/** The first seed and every hundredth one run twice, to notice a test that is not deterministic. */
+/** The second seed and every hundredth one after it run twice, to notice a test that is not deterministic. */
 const REPEAT_EVERY = 100;
 
 export class Search {
   private readonly scenario: Scenario;
   private readonly beforeSeed: (seed: number) => void;
-  private hasWarned = false;
+  /** The kinds of difference that we have warned of. A harmless difference in values must not hide one in timing. */
+  private readonly warned = new Set<"values" | "timing">();
   /** The latest seed that has passed. */
   private passed: number | undefined;
   /** The first failure whose replay differed. It is reported only if no later seed gives one that does repeat. */
-  private unrepeated: SimulationFailure | undefined;
+  private unrepeated: Outcome | undefined;
 
   /** @param beforeSeed - Throws if the search must end. */
   constructor(scenario: Scenario, beforeSeed: (seed: number) => void) {
@@ -34,14 +35,20 @@ export class Search {
     try {
       for (let i = 0; i < count; i++) {
         this.beforeSeed(first + i);
-        if (i % REPEAT_EVERY === 0) await this.checkTwice(first + i);
+        // A single seed runs twice too, because its failure in a search may have needed warm caches.
+        if (count === 1) await this.checkTwice(first);
+        else if (i % REPEAT_EVERY === 1) await this.checkTwice(first + i, first + i - 1);
         // If seeds may not repeat, a failure's timeline cannot be recorded afterwards.
-        else await this.check(first + i, this.hasWarned || this.scenario.database ? "timeline" : "nothing");
+        else
+          await this.check(
+            first + i,
+            i === 0 || this.warned.size > 0 || this.scenario.database ? "timeline" : "nothing",
+          );
       }
     } catch (error) {
       if (error instanceof SimulationFailure || this.unrepeated === undefined) throw error;
     }
-    if (this.unrepeated !== undefined) throw this.unrepeated;
+    this.throwUnrepeated();
   }
 
   /**
@@ -49,13 +56,25 @@ export class Search {
    * if the seed then passes do we run all the seeds before it.
    */
   async repeat(seed: number, first: number, count: number): Promise<void> {
-    if (seed <= first || seed >= first + count) return this.run(seed, 1);
+    if (seed < first || seed >= first + count) return this.run(seed, 1);
+    // The search runs its first seed again after the second one, and the failure may have needed those warm caches.
+    if (seed === first) return this.run(seed, Math.min(count, 2));
+    let failed: Outcome | undefined;
     for (let earlier = first; earlier < seed; earlier++) {
       this.beforeSeed(earlier);
-      await this.runSeed(earlier, "nothing");
+      const outcome = await this.runSeed(earlier, "nothing");
+      if (outcome.failure !== undefined) failed ??= outcome;
       if (earlier === first || earlier === seed - 1) await this.check(seed, "timeline");
-      if (this.unrepeated !== undefined) throw this.unrepeated;
+      this.throwUnrepeated();
     }
+    // The seed that the user has asked for passes, but the test must not pass if an earlier seed has failed.
+    if (failed !== undefined) await this.report(failed);
+    this.throwUnrepeated();
+  }
+
+  private throwUnrepeated(): void {
+    const { unrepeated } = this;
+    if (unrepeated !== undefined) throw failureOf(unrepeated, "different");
   }
 
   private async runSeed(seed: number, detail: Detail): Promise<Outcome> {
@@ -74,33 +93,39 @@ export class Search {
     return outcome;
   }
 
-  private async checkTwice(seed: number): Promise<void> {
-    const run = (): Promise<Outcome> => this.runSeed(seed, "timeline");
+  /**
+   * Warns if two runs of a seed differ.
+   * @param between - The seed to run between them. A library such as nanoid may still hold random bytes from the first
+   *   run. Unless another seed uses those up, it draws the same bytes again, issues an id twice, and fails a correct test.
+   */
+  private async checkTwice(seed: number, between?: number): Promise<void> {
+    const run = async (): Promise<Outcome> => {
+      if (between !== undefined) await this.check(between, "timeline");
+      return this.check(seed, "timeline");
+    };
     let [one, other] = [await this.check(seed, "timeline"), await run()];
-    if (other.failure !== undefined) {
-      // This may be no fault of the code: a library that still holds random numbers from the first run draws the same
-      // ones again, and issues an id twice. Another seed in between uses those numbers up.
-      await this.runSeed(seed + 1, "nothing");
-      await this.check(seed, "timeline");
-    }
+    // The seed's first run may have filled a cache, which is no reason for a warning.
     if (one.schedule !== other.schedule) [one, other] = [other, await run()];
     const warning = repetitionWarning(one, other);
-    if (warning === undefined || this.hasWarned) return;
-    this.hasWarned = true;
+    const kind = one.schedule === other.schedule ? "values" : "timing";
+    if (warning === undefined || this.warned.has(kind)) return;
+    this.warned.add(kind);
     process.emitWarning(warning, "SimulationWarning");
   }
 
   /** Replays a failure. If it repeats, this shrinks it and throws its report. */
   private async report(failed: Outcome): Promise<void> {
     const { scenario, passed } = this;
-    const { seed, injected } = failed;
+    const { seed } = failed;
     const isSame = (outcome: Outcome): boolean => signatureOf(outcome) === signatureOf(failed);
     const repeated = await this.runSeed(seed, "timeline");
-    if (!isSame(repeated)) return void (this.unrepeated ??= failureOf(failed, injected.length, "different"));
+    if (!isSame(repeated)) return void (this.unrepeated ??= failed);
     if (passed !== undefined && passed !== seed && isSame(await this.runSeed(passed, "nothing")))
-      throw failureOf(failed, injected.length, "spoiled");
-    const shrunk = await runOnce(scenario, seed, "trace", await shrink(scenario, repeated));
-    if (!isSame(shrunk)) throw failureOf(repeated, repeated.injected.length, "different");
-    throw failureOf(shrunk, repeated.injected.length, repeated.schedule === failed.schedule ? "same" : "similar");
+      throw failureOf(failed, "spoiled");
+    const { faults, isComplete } = await shrink(scenario, repeated);
+    const shrunk = await runOnce(scenario, seed, "trace", faults);
+    if (!isSame(shrunk)) throw failureOf(repeated, "different");
+    const replay = repeated.schedule === failed.schedule ? "same" : "similar";
+    throw failureOf(shrunk, replay, { faultsBefore: repeated.injected.length, isComplete });
   }
 }

@@ -16,8 +16,14 @@ const MOST_DATABASE_STEPS = 60_000;
 /** A fault that is shorter than this is not shortened further. */
 const BRIEF_MS = 100;
 
-/** Returns a short list of brief faults with which the seed of `failed` still fails in the same way. */
-export async function shrink(scenario: Scenario, failed: Outcome): Promise<readonly Listed[]> {
+/**
+ * Returns a short list of brief faults with which the seed of `failed` still fails in the same way. `isComplete` is false
+ * if the budget ran out before we had tried to remove each of them.
+ */
+export async function shrink(
+  scenario: Scenario,
+  failed: Outcome,
+): Promise<{ faults: readonly Listed[]; isComplete: boolean }> {
   const signature = signatureOf(failed);
   let best: readonly Listed[] = failed.injected;
   let runs = 0;
@@ -48,13 +54,14 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
     // removes none.
     if (size > 1 || best.length === before) size >>= 1;
   }
+  const isComplete = runs <= MOST_RUNS && stepsLeft > 0;
   // Shorter faults leave fewer retries in the timeline, and show roughly how long a fault has to last.
   for (let i = 0; i < best.length;) {
     const { fault, ...rest } = best[i]!;
     const halved = { ...rest, fault: { ...fault, forMs: fault.forMs >> 1 } };
     if (fault.forMs < BRIEF_MS || !(await attempt(best.with(i, halved)))) i++;
   }
-  return best;
+  return { faults: best, isComplete };
 }
 
 /**

@@ -24,9 +24,12 @@ const saved = { setTimeout, sleep: promisify(setTimeout), setImmediate, stat: fs
 async function failureOf(options: SimulateOptions, body: Body) {
   const error = await simulate(options, body).catch((thrown: unknown) => thrown);
   assert.ok(error instanceof SimulationFailure, `the simulation ended with ${String(error)}`);
-  if (error.traceFile === undefined) return { error };
-  const trace = JSON.parse(readFileSync(error.traceFile, "utf8")) as TraceFile;
-  fs.rmSync(path.dirname(error.traceFile), { recursive: true });
+  const { traceFile, timelineFile } = error;
+  if (timelineFile === undefined) return { error };
+  assert.equal(readFileSync(timelineFile, "utf8"), `${error.timeline.join("\n")}\n`);
+  assert.ok(error.message.includes(timelineFile));
+  const trace = traceFile === undefined ? undefined : (JSON.parse(readFileSync(traceFile, "utf8")) as TraceFile);
+  fs.rmSync(path.dirname(timelineFile), { recursive: true });
   return { error, trace };
 }
 
@@ -296,7 +299,7 @@ test("a run that differs when it is repeated is reported, whether it passes or f
   const { mock } = t.mock.method(process, "emitWarning", () => {});
   await simulate({ ...CALM, seeds: 1 }, ({ log }) => sleep(++runs).then(() => log(`run ${runs}`)));
   assert.match(String(mock.calls[0]?.arguments[0]), /ran differently[^]*run 2\n.*run 3/);
-  const failing = await failureOf(CALM, () => assert.notEqual(++runs, 6));
+  const failing = await failureOf(CALM, () => assert.notEqual(++runs, 5));
   assert.match(failing.error.message, /^Seed 2 failed[^]*AssertionError[^]*ran differently when it was repeated/);
 });
 
