@@ -47,7 +47,8 @@ test("each test in the guide passes, or fails with the text that the guide shows
     const shown = blocks[i + 1]?.language === "text" ? blocks[i + 1]!.code : undefined;
     assert.equal(status, shown === undefined ? 0 : 1, stdout);
     if (shown === undefined) continue;
-    const comparable = (text: string) => text.replaceAll(/\S+\.trace\.json/g, "").replaceAll(/\s+/g, " ");
+    const comparable = (text: string) =>
+      text.replaceAll(/\S+\.(trace\.json|timeline\.txt)/g, "").replaceAll(/\s+/g, " ");
     assert.ok(comparable(stdout).includes(comparable(shown).trim()), stdout);
     const again = await installed.shell(`${ENV} ${/QUORATE_SEED=\d+/.exec(stdout)![0]} ${command}`);
     assert.ok(comparable(again.stdout).includes(comparable(shown).trim()), again.stdout);
@@ -63,6 +64,17 @@ for (const [version, node] of [
 ]) {
   test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
     await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
+  });
+  test(`tsx compiles an entry file that is not in its cache on ${version}`, async () => {
+    // The test itself is JavaScript, so that tsx first starts its compiler's thread on a simulated host.
+    installed.write(
+      "tsx.cjs",
+      `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2]));`,
+    );
+    for (const file of ["entry.mts", "entry.cts"]) {
+      installed.write(file, `enum Uncached { version = "${version}" }`);
+      await installed.succeeds(`${ENV} ${node} --import=${import.meta.resolve("tsx")} tsx.cjs ${file}`);
+    }
   });
   for (const subject of ["pg", "drizzle", "prisma", "knex", "sequelize", "nest", "the bug"]) {
     test(`the shop's tests of ${subject} pass on ${version}`, async () => {
