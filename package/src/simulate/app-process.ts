@@ -11,6 +11,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
 import type { HostClock } from "./host-clock.ts";
+import { Tcp } from "./tcp.ts";
 import type { World } from "./world.ts";
 
 export const running: AsyncLocalStorage<AppProcess | undefined> = new AsyncLocalStorage();
@@ -36,11 +37,20 @@ interface Task {
   readonly isCancelled: (() => boolean) | undefined;
 }
 
+let lastId = 0;
+
 export class AppProcess implements Process<Vocabulary> {
   readonly name: NodeId;
   readonly world: World;
   readonly clock: HostClock;
   readonly pid: number;
+  /** Unlike `pid`, this number is not used again in other runs. */
+  readonly id: number = ++lastId;
+  readonly tcp: Tcp;
+  /** The process's own `process.env`, if it has one. */
+  env: NodeJS.ProcessEnv | undefined;
+  /** Decides what follows the end of a process that was started from an entry file. See `supervisor.ts`. */
+  supervisor: { onError(error: unknown): void; exit(code: unknown): never } | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */
@@ -69,6 +79,7 @@ export class AppProcess implements Process<Vocabulary> {
     this.pid = world.nextPid++;
     this.startMs = clock.monotonicMs;
     this.startWallMs = clock.wallMs;
+    this.tcp = new Tcp(this);
   }
 
   /** Returns this host's random numbers for one purpose. They continue across restarts, so that ids do not repeat. */
@@ -111,7 +122,7 @@ export class AppProcess implements Process<Vocabulary> {
   }
 
   /** Like {@link after}, but for the user's timers, which follow the host's own clock. */
-  setTimer(ms: number, run: () => void, isCancelled: () => boolean): () => void {
+  setTimer(ms: number, run: () => void, isCancelled?: () => boolean): () => void {
     const { clock } = this;
     const dueMs = clock.monotonicMs + ms;
     // The clock may slow down while the timer waits, and a timer must never fire early.
@@ -139,7 +150,9 @@ export class AppProcess implements Process<Vocabulary> {
 
   /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
   fail(error: unknown): void {
-    if (this.isAlive) this.world.fail(error, this.name);
+    if (!this.isAlive) return;
+    if (this.supervisor === undefined) this.world.fail(error, this.name);
+    else this.supervisor.onError(error);
   }
 
   stop(): void {
@@ -147,6 +160,8 @@ export class AppProcess implements Process<Vocabulary> {
     this.isAlive = false;
     this.tasks.clear();
     for (const listener of this.crashListeners) outside(listener);
+    // Node never frees an ES module, and each one refers to the process that loaded it. So a dead process must hold little.
+    this.crashListeners.clear();
   }
 
   private step(task: () => void): void {

@@ -6,18 +6,28 @@
  */
 
 import type { Listed } from "./faults.ts";
+import { withoutStarts } from "./modules.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
 const MOST_RUNS = 300;
+/** With a real database it also stops after this many steps, because a run that hangs until its time limit takes seconds. */
+const MOST_DATABASE_STEPS = 60_000;
 /** A fault that is shorter than this is not shortened further. */
 const BRIEF_MS = 100;
 
-/** Returns a short list of brief faults with which the seed of `failed` still fails in the same way. */
-export async function shrink(scenario: Scenario, failed: Outcome): Promise<readonly Listed[]> {
+/**
+ * Returns a short list of brief faults with which the seed of `failed` still fails in the same way. `isComplete` is false
+ * if the budget ran out before we had tried to remove each of them.
+ */
+export async function shrink(
+  scenario: Scenario,
+  failed: Outcome,
+): Promise<{ faults: readonly Listed[]; isComplete: boolean }> {
   const signature = signatureOf(failed);
   let best: readonly Listed[] = failed.injected;
   let runs = 0;
+  let stepsLeft = scenario.database === undefined ? Infinity : MOST_DATABASE_STEPS;
   const attempt = async (faults: readonly Listed[]): Promise<boolean> => {
     // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
     // also try injecting each fault 1 ms after the host's step that preceded it in the failing run.
@@ -28,8 +38,9 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
       [prompt, "anchor"],
     ] as const;
     for (const [listed, timing] of variants) {
-      if (runs++ >= MOST_RUNS) return false;
+      if (runs++ >= MOST_RUNS || stepsLeft <= 0) return false;
       const outcome = await runOnce(scenario, failed.seed, "nothing", listed, timing);
+      stepsLeft -= outcome.steps;
       if (signatureOf(outcome) !== signature) continue;
       best = outcome.injected;
       return true;
@@ -43,13 +54,14 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
     // removes none.
     if (size > 1 || best.length === before) size >>= 1;
   }
+  const isComplete = runs <= MOST_RUNS && stepsLeft > 0;
   // Shorter faults leave fewer retries in the timeline, and show roughly how long a fault has to last.
   for (let i = 0; i < best.length;) {
     const { fault, ...rest } = best[i]!;
     const halved = { ...rest, fault: { ...fault, forMs: fault.forMs >> 1 } };
     if (fault.forMs < BRIEF_MS || !(await attempt(best.with(i, halved)))) i++;
   }
-  return best;
+  return { faults: best, isComplete };
 }
 
 /**
@@ -60,5 +72,5 @@ export function signatureOf({ failure }: Outcome): string | undefined {
   if (failure === undefined) return undefined;
   const { name, stack } = Object(failure.error) as Partial<Error>;
   const frame = stack?.split("\n").find((line) => /^\s+at (?!.*node:)/.test(line));
-  return frame === undefined ? String(failure.error) : `${name} ${frame}`;
+  return frame === undefined ? String(failure.error) : `${name} ${withoutStarts(frame)}`;
 }
