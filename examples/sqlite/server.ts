@@ -1,6 +1,6 @@
 // server.ts: one member of the database. Run it as `node server.ts NAME HTTP_PORT`.
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
+import { createReadStream, mkdirSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
@@ -10,7 +10,7 @@ import { open, QuorateError } from "quorate/consensus";
 import { SqliteMachine } from "./machine.ts";
 
 const [name = "a", port = "8001"] = process.argv.slice(2);
-const { HOST = "127.0.0.1", CLUSTER = "seats", MEMBERS, CLUSTER_SECRET } = process.env;
+const { HOST = "127.0.0.1", CLUSTER = "seats", MEMBERS, CLUSTER_SECRET, RESTORE_FROM } = process.env;
 mkdirSync(name, { recursive: true });
 
 const replica = await open({
@@ -20,6 +20,7 @@ const replica = await open({
   secret: CLUSTER_SECRET,
   dataDir: `${name}/log`,
   machine: new SqliteMachine(`${name}/db.sqlite`),
+  restoreFrom: RESTORE_FROM ? () => createReadStream(RESTORE_FROM) : undefined,
   onFatal: () => process.exit(1), // The error has been logged, and your supervisor starts the program again.
 });
 replica.on("leader", (leader) => console.log(`the leader is ${leader ?? "unknown"}`));
@@ -27,7 +28,6 @@ replica.on("leader", (leader) => console.log(`the leader is ${leader ?? "unknown
 async function resultOf(request: IncomingMessage) {
   if (request.url === "/status") return replica.status();
   if (request.url === "/snapshot") return replica.snapshot();
-  if (request.url === "/restore") return replica.restore(request.iterator({ destroyOnReturn: false }));
   if (request.url === "/seats") return replica.read((db) => db.seats());
   return replica.execute({ name: request.url?.slice(1) ?? "", args: JSON.parse(await text(request)) });
 }

@@ -31,6 +31,7 @@ export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
 export type { Log as Logger } from "@quorate/net/log";
 
+export { backupOf } from "../open/backups.ts";
 export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
 export { open, type OpenOptions } from "../open/open.ts";
 export type {

@@ -214,8 +214,6 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       updateMember: (replica, options) => replica.updateMember("b", { isVoter: false, ...options }),
       snapshot: (replica, options) => replica.snapshot(options),
       backup: (replica, options) => replica.backup(options),
-      restore: (replica, options) =>
-        replica.restore({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(work) }) }, options),
       removeMember: (replica, options) => replica.removeMember("b", options),
       transferLeadership: (replica, options) => replica.transferLeadership("b", options),
     },

@@ -6,7 +6,6 @@ import { test } from "node:test";
 import type { SnapshotSource } from "@quorate/consensus";
 
 import { Applier } from "./applier.ts";
-import { REFUSED, writeControl } from "./control.ts";
 import { Journal, StoredJournal } from "./members.fixture.ts";
 import { memorySpool } from "./spool.ts";
 
@@ -79,27 +78,6 @@ test("a snapshot that fails halfway is never ready, and the failure names its ca
   assert.equal(snapshot.isReady, false);
 });
 
-test("a piece of a restore that a later one has replaced does not get into that one's state", () => {
-  const applier = new Applier(new Journal(), memorySpool);
-  const [first, second] = [1, 2].map(() => applier.apply(writeControl({ type: "begin", version: 1 })));
-  const piece = (attempt: number) => applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
-  assert.deepEqual([piece(first!), piece(second!)], [REFUSED, second]);
-});
-
-test("a restore that lacks a piece does not end", () => {
-  const applier = new Applier(new Journal(), memorySpool);
-  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
-  applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
-  const end = writeControl({ type: "end", attempt, length: 8, position: 1, version: 1, commands: 0 });
-  assert.equal(applier.apply(end), REFUSED);
-  assert.ok(applier.isRestoring);
-});
-
-test("a stored state asks for a checkpoint at once, because the log lacks the data that it began with", () => {
-  assert.ok(new Applier(new StoredJournal([]), memorySpool).wantsCheckpoint);
-  assert.ok(!new Applier(new Journal(), memorySpool).wantsCheckpoint);
-});
-
 test("a machine that is ahead of its log gives no digest until the log has caught up", async () => {
   const applier = new Applier<Journal>(Object.assign(new StoredJournal(["1", "2"]), { digest: () => 7 }), memorySpool);
   await applier.drained();
@@ -109,19 +87,6 @@ test("a machine that is ahead of its log gives no digest until the log has caugh
     digests.map(({ value }) => typeof value),
     ["undefined", "number"],
   );
-});
-
-test("a restore is refused after the first command, and for a backup of a later version", () => {
-  const applier = new Applier(new Journal(), memorySpool);
-  assert.equal(applier.apply(writeControl({ type: "begin", version: 2 })), REFUSED);
-  commit(applier, "1");
-  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
-});
-
-test("a command during a restore is refused", () => {
-  const applier = new Applier(new Journal(), memorySpool);
-  applier.apply(writeControl({ type: "begin", version: 1 }));
-  assert.equal(applier.apply(applier.codec.encode("1")), REFUSED);
 });
 
 test("apply gets the version that was in force for its command", async () => {
@@ -143,13 +108,6 @@ test("another member's snapshot replaces a stored state that has a later positio
   transfer(snapshot, receiver);
   await receiver.drained();
   assert.deepEqual(receiver.machine.lines, ["1"]);
-});
-
-test("a backup of data without commands counts as one position, so that no second restore replaces it", () => {
-  const applier = new Applier(new Journal(), memorySpool);
-  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
-  applier.apply(writeControl({ type: "end", attempt, length: 0, position: 0, version: 1, commands: 0 }));
-  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
 });
 
 test("a machine at position 0 restores its own checkpoint, and only another member's needs a new one", async () => {

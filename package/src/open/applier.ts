@@ -11,12 +11,21 @@ import { QuorateError } from "@quorate/calls";
 import type { Applied, ExternalState, PendingDigest, SnapshotSink, StateMachine } from "@quorate/consensus";
 import { type Codec, crc32c, decode, invariant, messageOf, uint } from "@quorate/kernel";
 
-import { commandCodec, type Contents, type Control, readControl, REFUSED } from "./control.ts";
 import { type Caller, type CommandJob, isThenable, Jobs } from "./jobs.ts";
 import { jsonCommands } from "./json-commands.ts";
-import { checkMachine, type Chunks, type CommandCodec, type Machine, Refusal, type SomeMachine } from "./machine.ts";
-import { type Header, IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
-import { ChunkReader, ChunkWriter, type SharedSpool, type Spool, Spools } from "./spool.ts";
+import {
+  checkedChunk,
+  checkedSnapshot,
+  checkMachine,
+  type Chunks,
+  type CommandCodec,
+  type Machine,
+  positionOf,
+  Refusal,
+  type SomeMachine,
+} from "./machine.ts";
+import { commandCodec, type Header, IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
+import { ChunkReader, ChunkWriter, type SizedSpool, type Spool, Spools } from "./spool.ts";
 
 export interface ApplierListener {
   onApplied(command: unknown, result: unknown, position: number): void;
@@ -39,11 +48,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   /** Position of the last command that the replica has handed over, and the version of `apply` for it. */
   committed = 0;
   private committedVersion = 1;
-  /**
-   * A stored state gets a checkpoint at once, because the log does not have the data with which it was founded. A backup
-   * gets one so that a restart need not restore it again.
-   */
-  wantsCheckpoint: boolean;
+  /** Another member's snapshot is followed by a checkpoint, so that a restart need not restore that snapshot again. */
+  wantsCheckpoint = false;
   snapshotBytes = 0;
   isTakingSnapshot = false;
 
@@ -52,11 +58,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   /** The position that the machine reported from its own disk at startup, or 0 once that state is being replaced. */
   private storedPosition = 0;
   private lastCommand: CommandJob | undefined;
-  /** The snapshot or the backup that is waiting to be loaded into the application's state machine, if any. */
-  private nextRestore: ({ readonly spool: SharedSpool } & Omit<Contents, "version">) | undefined;
-  /** How many restores of a backup have begun, and the pieces of the last one while it is unfinished. */
-  private attempt = 0;
-  private backup: SharedSpool | undefined;
+  /** The snapshot that is waiting to be loaded into the application's state machine, if any. */
+  private nextRestore: ({ readonly spool: Spool } & Pick<Header, "position" | "commands">) | undefined;
   /** How many snapshots are queued or running, during which no command is applied. */
   private pauses = 0;
   private failure: Error | undefined;
@@ -69,7 +72,6 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.codec = machine.codec ?? jsonCommands;
     this.version = machine.version ?? 1;
     this.spools = new Spools(newSpool);
-    this.wantsCheckpoint = this.isStored;
     if (this.isStored) this.jobs.add({ type: "task", run: () => this.readPosition() });
   }
 
@@ -100,27 +102,19 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   apply(bytes: Uint8Array, at?: Applied): number {
-    const control = readControl(bytes);
     const version = at?.version ?? 1;
-    if (control !== undefined && control.type !== "command") return this.applyControl(control, version);
-    if (this.isRestoring) return REFUSED;
     const position = ++this.committed;
     this.committedVersion = version;
     if (position <= this.storedPosition) return position;
-    this.lastCommand = { type: "command", position, version, bytes: control?.bytes ?? bytes, caller: undefined };
+    this.lastCommand = { type: "command", position, version, bytes, caller: undefined };
     this.jobs.add(this.lastCommand);
     return position;
   }
 
   snapshot(): OutgoingSnapshot {
-    const { committed, committedVersion: version, attempt, backup } = this;
+    const { committed, committedVersion: version } = this;
     const snapshot = new OutgoingSnapshot();
-    const header = { committed, position: 0, version, attempt, isRestoring: this.isRestoring };
-    if (backup !== undefined) {
-      this.snapshotBytes = backup.length;
-      snapshot.complete(header, backup.share());
-      return snapshot;
-    }
+    const header = { committed, position: 0, version, commands: 0 };
     const pause = Number(this.pausesForSnapshots);
     this.pauses += pause;
     this.jobs.add({
@@ -141,9 +135,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * member's snapshot is always restored, because the machine may hold the data of another cluster, or a wrong state.
    */
   receive(isOwn: boolean = false): SnapshotSink {
-    return new IncomingSnapshot(isOwn, ({ position, isRestoring }) => {
-      // A machine at position 0 may have the state with which the cluster was founded, or may have lost it.
-      const isContained = isOwn && !isRestoring && this.storedPosition > 0 && position <= this.storedPosition;
+    return new IncomingSnapshot(isOwn, ({ position, commands }) => {
+      // A machine at position 0 is empty, whereas a first state at position 0 may hold data.
+      const isContained = isOwn && this.storedPosition > 0 && position + commands <= this.storedPosition;
       return isContained ? undefined : this.spools.open();
     });
   }
@@ -151,16 +145,13 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   install(sink: SnapshotSink): void {
     // The cast is safe because `receive` created the sink, and its `finish` has checked that there is a header.
     const { header, spool, length, isOwn } = sink as IncomingSnapshot;
-    const { committed, position, version, attempt, isRestoring } = header!;
+    const { committed, position, version, commands } = header!;
     this.committed = committed;
     this.committedVersion = version;
-    this.attempt = attempt;
     this.lastCommand = undefined;
     this.snapshotBytes = length;
     this.wantsCheckpoint = !isOwn;
-    this.backup?.close();
-    this.backup = isRestoring ? spool : undefined;
-    if (spool !== undefined && !isRestoring) this.replaceState({ spool, position, commands: 0 });
+    if (spool !== undefined) this.replaceState({ spool, position, commands });
   }
 
   /** The replica asks {@link beginDigest} instead, because only the machine can look into its state. */
@@ -169,7 +160,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   beginDigest(): PendingDigest | undefined {
-    if (this.machine.digest === undefined || this.isRestoring) return undefined;
+    if (this.machine.digest === undefined) return undefined;
     const { committed, committedVersion } = this;
     const pending: { value: number | undefined } = { value: undefined };
     const run = async (): Promise<void> => {
@@ -188,11 +179,6 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   // The interface for the running replica.
-
-  /** Whether the restore of a backup has begun and not ended. The cluster has no state to serve meanwhile. */
-  get isRestoring(): boolean {
-    return this.backup !== undefined;
-  }
 
   /**
    * Arranges for `caller` to get the result of the command that was queued last. That is the caller's own command,
@@ -224,39 +210,10 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     if (this.failure !== undefined) throw this.failure;
   }
 
-  // Backups. These steps depend only on the log, so they are the same on every member.
-
-  private applyControl(control: Exclude<Control, { type: "command" }>, version: number): number {
-    if (control.type === "begin") {
-      if (this.committed > 0 || control.version > version) return REFUSED;
-      this.backup?.close();
-      this.backup = this.spools.open();
-      return ++this.attempt;
-    }
-    const { backup: spool, attempt } = this;
-    if (spool === undefined || control.attempt !== attempt) return REFUSED;
-    if (control.type === "piece") {
-      spool.write(control.bytes);
-      return attempt;
-    }
-    if (control.length !== spool.length) return REFUSED;
-    // The positions continue those of the backup's cluster. They begin at 1, because the cluster has a state from now on.
-    const position = Math.max(control.position, 1);
-    this.backup = undefined;
-    this.committed = position + control.commands;
-    this.committedVersion = control.version;
-    this.wantsCheckpoint = true;
-    this.replaceState({ spool, position, commands: control.commands });
-    return attempt;
-  }
-
   // The jobs.
 
   private async readPosition(): Promise<void> {
-    const position = await this.untyped.position!();
-    if (!Number.isSafeInteger(position) || position < 0) {
-      throw new TypeError(`position() returned ${position}, but must return a whole number: 0 for an empty state`);
-    }
+    const position = await positionOf(this.machine);
     this.position = position;
     this.storedPosition = position;
   }
@@ -309,15 +266,12 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     if (this.pausesForSnapshots) await tracked;
   }
 
-  private async copy(chunks: Chunks, snapshot: OutgoingSnapshot): Promise<SharedSpool> {
-    const wrongType = "snapshot() must return a stream of Uint8Array, such as [bytes]";
-    if (!isChunks(chunks)) throw new TypeError(wrongType);
+  private async copy(chunks: Chunks, snapshot: OutgoingSnapshot): Promise<SizedSpool> {
     const spool = this.spools.open();
     const writer = new ChunkWriter(spool);
-    for await (const chunk of chunks) {
+    for await (const chunk of checkedSnapshot(chunks)) {
       if (snapshot.isClosed || this.jobs.isStopped) break;
-      if (!ArrayBuffer.isView(chunk)) throw new TypeError(wrongType);
-      writer.write(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
+      writer.write(checkedChunk(chunk));
       await this.jobs.step(this.pausesForSnapshots);
     }
     writer.end();
@@ -379,10 +333,4 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
 export function resultLost(): QuorateError {
   const reason = "this member has caught up from a snapshot, which does not contain the results of commands";
   return new QuorateError("unavailable", reason, "unknown");
-}
-
-/** Whether a value is a stream. A `Uint8Array` is iterable too, but yields numbers. */
-export function isChunks(value: unknown): boolean {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return false;
-  return Symbol.iterator in value || Symbol.asyncIterator in value;
 }

@@ -49,7 +49,8 @@ export interface Machine<Command, Result> {
    * `restore`, and you never get a command twice. Without this method, the machine must be empty at the start.
    *
    * The position counts only beside the log that it came from. A member with an empty log replaces its state by another member's
-   * snapshot, and does not help to found a cluster unless its position is 0.
+   * snapshot, and does not help to found a cluster unless its position is 0. Return 0 only for an empty state. For data
+   * from before the first command, return 1, and found the cluster on a `backupOf` that data.
    *
    * @example
    * const machine = { apply, snapshot, restore, position: () => db.prepare("SELECT position FROM applied").get().position };
@@ -139,4 +140,31 @@ export function checkMachine(machine: SomeMachine | undefined): void {
   if (codec && (typeof codec.encode !== "function" || typeof codec.decode !== "function")) {
     throw new TypeError("machine.codec must have the functions encode and decode");
   }
+}
+
+/** Resolves to the position of a machine's stored state, or to 0 if it stores none. @throws TypeError for an invalid position. */
+export async function positionOf(machine: SomeMachine): Promise<number> {
+  const position = machine.position === undefined ? 0 : await machine.position();
+  if (Number.isSafeInteger(position) && position >= 0) return position;
+  throw new TypeError(`position() returned ${position}, but must return a whole number: 0 for an empty state`);
+}
+
+/** Whether a value is a stream. A `Uint8Array` is iterable too, but yields numbers. */
+export function isChunks(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return false;
+  return Symbol.iterator in value || Symbol.asyncIterator in value;
+}
+
+const WRONG_SNAPSHOT = "snapshot() must return a stream of Uint8Array, such as [bytes]";
+
+/** Returns the result of a machine's `snapshot`. @throws TypeError if it is no stream. */
+export function checkedSnapshot(chunks: Chunks): Chunks {
+  if (!isChunks(chunks)) throw new TypeError(WRONG_SNAPSHOT);
+  return chunks;
+}
+
+/** Returns the bytes in a chunk of a machine's snapshot. @throws TypeError if the chunk is something else, such as a string. */
+export function checkedChunk(chunk: Uint8Array): Uint8Array {
+  if (!ArrayBuffer.isView(chunk)) throw new TypeError(WRONG_SNAPSHOT);
+  return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength);
 }

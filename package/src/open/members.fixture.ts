@@ -84,7 +84,7 @@ export class Members {
     this.addresses = Object.fromEntries(Array.from(names, (name) => [name, this.addressOf(name)]));
     this.directory = temporaryDirectory(t);
     this.settings = settings;
-    atEnd(t, () => Promise.all(Array.from(this.replicas.values(), (each) => each.close())));
+    atEnd(t, () => this.closeAll());
   }
 
   addressOf(name: string): string {
@@ -124,6 +124,10 @@ export class Members {
   async openAll(): Promise<string> {
     const all = await Promise.all(Object.keys(this.addresses).map((name) => this.open(name)));
     return until("all know the leader", () => all.every((each) => each.leader === all[0]!.leader) && all[0]!.leader);
+  }
+
+  async closeAll(): Promise<void> {
+    await Promise.all(Array.from(this.replicas.values(), (each) => each.close()));
   }
 
   lines(name: string): Promise<string[]> {

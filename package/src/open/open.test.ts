@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import path from "node:path";
 import { test } from "node:test";
 import v8 from "node:v8";
 
@@ -157,21 +156,6 @@ test("after a snapshot on demand, a restart applies no earlier command again", a
   assert.deepEqual([await members.lines("a"), members.machine("a").positions], [["x"], []]);
 });
 
-test("a backup passes through a file into a new cluster, with commands that begin like the replica's own", async (t) => {
-  const codec = {
-    encode: (line: string) => Buffer.from(line, "latin1"),
-    decode: (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1"),
-  };
-  const [old, fresh, file] = [new Members(t, "a"), new Members(t, "b"), path.join(temporaryDirectory(t), "backup")];
-  const replica = await old.open("a", { machine: Object.assign(new Journal(), { codec }) });
-  const lines = ["\xfe\x02\x01", "x".repeat(600_000)];
-  for (const line of lines) await replica.execute(line);
-  await fs.promises.writeFile(file, await replica.backup());
-  await fresh.open("b").then((restored) => restored.restore(fs.createReadStream(file)));
-  assert.deepEqual(fresh.machine("b").lines, lines);
-  await assert.rejects(fresh.replica("b").restore(fs.readFileSync(file) as never), /needs a stream/);
-});
-
 test("a directory that is opened with another kind of transport is refused for that reason", async (t) => {
   const transport = { open() {}, send() {}, close() {} };
   for (const [first, second, message] of [
@@ -217,6 +201,8 @@ test("wrong options are named, and a start that fails releases the directory", a
     [{ machine: Object.assign(new Journal(), { position: () => null }) }, /position\(\) returned null/],
     [{ machine: Object.assign(new Journal(), { version: "2" }) }, /machine\.version is "2"/],
     [{ machine: Object.assign(new Journal(), { digest: 7 }) }, /machine\.digest must be a function/],
+    [{ restoreFrom: "seats.backup" }, /restoreFrom.*function/],
+    [{ restoreFrom: () => new Uint8Array(1) }, /restoreFrom must return a stream/],
     [{ electionMs: 0 }, /electionMs is 0/],
     [{ electionMs: "500" }, /electionMs is "500"/],
     [{ machine: Object.assign(new Journal(), { codec: JSON }) }, /codec must have the functions/],

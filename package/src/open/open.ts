@@ -1,15 +1,23 @@
 /** Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md. */
 
-import { checkCall, detached, QuorateError } from "@quorate/calls";
+import { checkCall, detached, inCallerContext, QuorateError } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, logLimits } from "@quorate/consensus";
-import { createHost, HOST_OPTIONS, HostError, type HostOptions, publicError } from "@quorate/host/portable";
-import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
+import {
+  createHost,
+  type FirstState,
+  HOST_OPTIONS,
+  HostError,
+  type HostOptions,
+  publicError,
+} from "@quorate/host/portable";
+import { checkFunction, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { parseAddress } from "@quorate/net/address";
 import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
+import { loadFirstState } from "./first-state.ts";
 import { fatalReporter, started } from "./lifetime.ts";
-import type { SomeMachine } from "./machine.ts";
+import type { Chunks, SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
 import { memorySpool, type Spool } from "./spool.ts";
 
@@ -18,6 +26,18 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   readonly machine: M;
   /** The consensus protocol: `"raft"` (the default), `"paxos"` or `"zab"`. It must be the same on all members. */
   readonly protocol?: EngineName | undefined;
+  /**
+   * Founds a new cluster on a backup, which comes from `replica.backup` or `backupOf`. The function returns the backup's bytes,
+   * in chunks of any size. Give all founders the same backup, `protocol` and `machine.version`, or they found nothing. The
+   * cluster serves no call before it has that state.
+   *
+   * Only a member with an empty log calls the function, and its machine must be empty too. Leave the option out once each
+   * founder has served a read, because members that join or rejoin get their state from the others.
+   *
+   * @example
+   * const replica = await open({ name, members, dataDir, machine, restoreFrom: () => createReadStream("seats.backup") });
+   */
+  readonly restoreFrom?: (() => Chunks | Promise<Chunks>) | undefined;
   /** Cancels `open` if it aborts before the member has started. Afterwards it has no effect. */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -47,6 +67,7 @@ const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
   ...HOST_OPTIONS,
   machine: true,
   protocol: true,
+  restoreFrom: true,
   signal: true,
   timeoutMs: true,
   electionMs: true,
@@ -54,13 +75,17 @@ const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
   onFatal: true,
 };
 
+const NOT_RESTORED =
+  "`restoreFrom` was not read, because this member has a log, and continues with that. Leave the option out, or move the data of all members away to restore a backup";
+
 /**
  * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It resolves once
  * the member has read its own disk. It does not wait for the other members, but `execute` and `read` do.
  *
  * @throws TypeError or RangeError that names a wrong option.
  * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
- *   cluster does not accept this member or a lone member's machine has data without a log, or `cancelled`.
+ *   cluster does not accept this member or a lone member's machine has data without a log, or `cancelled`. With `restoreFrom`, also
+ *   `refused` if the backup is damaged or has a later version, or if the machine has data. An error of the stream is passed on.
  * @throws Error if the machine fails while it restores its state. The machine's own error is the `cause`.
  * @example
  * const lines = [];
@@ -90,14 +115,23 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
   const host = await createHost({ ...options, mayFound: stored === 0 }, (error) => replica.fail(error)).catch(
     (error: unknown) => Promise.reject(publicError(error)),
   );
-  const group = host.replicate({
-    id: 1,
-    name: "machine",
-    machine: applier,
-    engine: protocol,
-    log: electionMs === undefined ? LEADER_TIMES : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
-    replica: { ...APPLIER_SETTINGS, ...(checkpointBytes !== undefined && logLimits(checkpointBytes)) },
-  });
+  const restoreFrom = options.restoreFrom && inCallerContext(options.restoreFrom);
+  let isLogEmpty = false;
+  const onEmptyLog = async (): Promise<FirstState | undefined> => {
+    isLogEmpty = true;
+    return restoreFrom && loadFirstState(restoreFrom, applier, protocol, signal);
+  };
+  const group = host.replicate(
+    {
+      id: 1,
+      name: "machine",
+      machine: applier,
+      engine: protocol,
+      log: electionMs === undefined ? LEADER_TIMES : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
+      replica: { ...APPLIER_SETTINGS, ...(checkpointBytes !== undefined && logLimits(checkpointBytes)) },
+    },
+    onEmptyLog,
+  );
   const isAlone = Object.keys(options.members).length === 1;
   let isOpen = false;
   const replica: RunningReplica<M> = new RunningReplica({
@@ -105,6 +139,7 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     group,
     applier,
     timeoutMs,
+    charter: () => host.charter,
     checkAddress: (name, address) => checkAddress(options, name, address),
     checkGrowth() {
       if (isAlone) throw publicError(new HostError({ code: "foundsAlone", node: options.name }));
@@ -119,6 +154,7 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     await host.start().catch((error: unknown) => Promise.reject(replica.failure ?? (error as Error)));
     await applier.drained();
     if (replica.failure !== undefined) throw replica.failure;
+    if (restoreFrom !== undefined && !isLogEmpty) logger.warn(NOT_RESTORED);
     if (stored === 0 || group.members.length > 0) return;
     if (isAlone) throw new QuorateError("refused", withoutLog(stored));
     logger.warn(`${withoutLog(stored)}. If its cluster is running, this member replaces the data by a snapshot`);
@@ -132,12 +168,13 @@ function checkOptions(options: OpenOptions<SomeMachine>): void {
   checkCall(options, OPTIONS);
   const { protocol = "raft", electionMs, checkpointBytes } = options;
   if (!isEngineName(protocol)) throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
+  if (options.restoreFrom !== undefined) checkFunction("restoreFrom", options.restoreFrom);
   checkWholeNumber("electionMs", electionMs, 5);
   checkWholeNumber("checkpointBytes", checkpointBytes, 1);
 }
 
 function withoutLog(position: number): string {
-  return `the machine is at position ${position}, but the log is empty, so this member founds no cluster. To begin one with this data, give all founders a copy of it with position 0`;
+  return `the machine is at position ${position}, but the log is empty, so this member founds no cluster. To begin one with this data, save \`backupOf(machine)\`, and pass that backup to empty founders in \`restoreFrom\``;
 }
 
 /** Rejects a member's address if nobody could connect to it. */

@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { simulate, type TestContext } from "../entries/testing.ts";
 import {
   addressesOf,
+  backupWith,
   bytesOf,
   eventually,
   Member,
@@ -44,7 +45,6 @@ class Scenario {
   constructor(context: TestContext, protocol: "raft" | "paxos" | "zab") {
     this.context = context;
     this.members = membersOf(context, "abc", { protocol, checkpointBytes: pick([300, 3000, 1 << 20]) });
-    for (const member of this.members) member.ledger.lines.push("initial");
     this.acknowledged.set("initial", 1);
   }
 
@@ -68,8 +68,10 @@ class Scenario {
     this.seen.push(lines);
   }
 
-  /** Loses two members right after an acknowledgement, and restores the survivor's backup twice at once. */
+  /** Loses two members right after an acknowledgement, and founds a new cluster on the survivor's backup while clients call it. */
   async recover(): Promise<void> {
+    const existing = await backupWith(this.context, "initial");
+    for (const member of this.members) member.settings = { ...member.settings, restoreFrom: () => existing };
     const [a, b, c] = await started(this.members);
     for (const member of this.members) member.paddingBytes = 600_000;
     b.stop();
@@ -82,25 +84,17 @@ class Scenario {
     for (const member of this.members) {
       member.wipe();
       member.paddingBytes = 0;
-      member.settings = { ...member.settings, cluster: "recovered" };
+      member.settings = { ...member.settings, cluster: "recovered", restoreFrom: () => backup! };
       member.start();
     }
-    const restore = (member: Member) => member.run((replica) => replica.restore(backup!)).catch(tolerate);
-    const isRestored = () => this.members.some(({ replica }) => (replica?.position ?? 0) > 0);
-    while (!isRestored()) await Promise.all([restore(a), sleep(Math.random() * 30).then(() => restore(c))]);
+    await Promise.all([this.execute(a), this.read(c), this.settle()]);
+    for (const member of this.members) member.settings = { ...member.settings, restoreFrom: undefined };
   }
 
   readonly operations: Record<string, (member: Member) => Promise<unknown>> = {
     snapshot: (member) => member.run((replica) => replica.snapshot()).catch(tolerate),
     transfer: (member) => member.run((replica) => replica.transferLeadership()).catch(tolerate),
-    backup: async (member) => {
-      const backup = await member.run((replica) => bytesOf(replica.backup())).catch(tolerate);
-      if (backup === undefined) return;
-      await assert.rejects(
-        pick(this.members).run((replica) => replica.restore(backup)),
-        (error: Error) => "outcome" in error,
-      );
-    },
+    backup: (member) => member.run((replica) => bytesOf(replica.backup())).catch(tolerate),
     add: async () => {
       const member = new Member(this.context, "defghijkl"[this.added++]!, this.members[0]!.settings);
       member.members = addressesOf(this.members);

@@ -9,7 +9,6 @@ import { DISK_HANGS, type Group, type ReadLevel } from "@quorate/host/portable";
 
 import { type Applier, resultLost } from "./applier.ts";
 import { type Call, Calls } from "./calls.ts";
-import { REFUSED } from "./control.ts";
 
 /** No further call is held back once those that are have this many bytes. A read counts as {@link CALL_BYTES}. */
 const HELD_BYTES = 16 << 20;
@@ -57,11 +56,10 @@ export class Requests {
 
   /** The reason why this member cannot serve calls, or undefined if it knows none. */
   get fault(): string | undefined {
-    const { group, applier } = this;
+    const { group } = this;
     if (group.fault !== "") return group.fault;
     if (group.isDiskStalled) return DISK_HANGS;
     if (group.isMachineStalled) return "the state machine of this member has made no progress for several seconds";
-    if (applier.isRestoring) return RESTORING;
     return this.isJoining ? "this member is still catching up, and does not vote yet" : undefined;
   }
 
@@ -78,10 +76,9 @@ export class Requests {
     });
   }
 
-  /** @param isControl - Whether the call gets the applier's own result, instead of that of the application's machine. */
-  submit(call: Call, command: Uint8Array, isControl: boolean = false): void {
-    if (!this.isStarting && this.held.length === 0) this.send(call, command, isControl);
-    else this.hold(call, command.length, () => this.send(call, command, isControl));
+  submit(call: Call, command: Uint8Array): void {
+    if (!this.isStarting && this.held.length === 0) this.send(call, command);
+    else this.hold(call, command.length, () => this.send(call, command));
   }
 
   /** Calls `onReadable` when a job that it adds to the applier's queue sees a state that is fresh enough. */
@@ -89,7 +86,6 @@ export class Requests {
     this.group.whenReadable(level, (response) => {
       if (isHeldBack(response)) return this.hold(call, 0, () => this.whenReadable(call, level, onReadable));
       if (response.type !== "readable") return this.onRejected(call, response);
-      if (this.applier.isRestoring) return call.reject(new QuorateError("unavailable", RESTORING));
       if (level === "linearizable") {
         this.applier.onCaughtUp();
         // A read serves as a health check. If it passed now, an operator might stop the next member, and lose the majority.
@@ -104,16 +100,14 @@ export class Requests {
     return this.call(options, (call) => this.whenReadable(call, "linearizable", () => call.resolve(undefined)));
   }
 
-  private send(call: Call, command: Uint8Array, isControl: boolean): void {
+  private send(call: Call, command: Uint8Array): void {
     call.outcome = "unknown";
     let isAnswered = false;
     const request = this.group.submit(command, (response) => {
       isAnswered = true;
       call.request = undefined;
-      if (isHeldBack(response)) this.hold(call, command.length, () => this.send(call, command, isControl));
+      if (isHeldBack(response)) this.hold(call, command.length, () => this.send(call, command));
       else if (response.type !== "executed") this.onRejected(call, response);
-      else if (isControl) call.resolve(response.result);
-      else if (response.result === REFUSED) call.reject(new QuorateError("unavailable", RESTORING));
       else if (!this.applier.claim(response.result, call)) call.reject(resultLost());
     });
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- The group may refuse the command at once.
@@ -159,8 +153,6 @@ export class Requests {
     });
   }
 }
-
-const RESTORING = "the cluster is restoring a backup: wait for that, or call restore again if it has failed";
 
 /** Whether the replica has refused a request because its state is unusable for now. */
 function isHeldBack(response: ReplicaResponse<number>): boolean {

@@ -2,8 +2,17 @@
 
 import assert from "node:assert/strict";
 
-import type { TestContext } from "../entries/testing.ts";
-import { bytesOf, eventually, execute, type Member, membersOf, scenario, sleep, started } from "./simulated.fixture.ts";
+import {
+  backupWith,
+  bytesOf,
+  eventually,
+  execute,
+  type Member,
+  membersOf,
+  scenario,
+  sleep,
+  started,
+} from "./simulated.fixture.ts";
 
 scenario("a survivor's backup gives each unconfirmed command its own version", async (context) => {
   const [a, b] = await started(membersOf(context, "ab"));
@@ -16,10 +25,14 @@ scenario("a survivor's backup gives each unconfirmed command its own version", a
   await eventually(() => a.replica!.status().version === 2);
   await execute(a, "z");
   const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
-  const [c] = membersOf(context, "c") as [Member];
+  const [c] = membersOf(context, "c", { restoreFrom: () => backup }) as [Member];
   c.version = 2;
   await started([c]);
-  await c.run((replica) => replica.restore(backup));
+  assert.deepEqual(await c.lines(), ["x/1", "y/1", "z/2"]);
+  // A crash may set the machine back to the middle of the backup's commands, which are in no entry of the new log.
+  c.stop();
+  c.ledger = { position: 2, lines: ["x/1", "y/1"], noise: 0 };
+  c.start();
   assert.deepEqual(await c.lines(), ["x/1", "y/1", "z/2"]);
 });
 
@@ -33,8 +46,7 @@ scenario("a survivor's backup does not repeat commands that its machine has stor
   a.stop();
   b.start();
   const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
-  const [c] = await started(membersOf(context, "c"));
-  await c.run((replica) => replica.restore(backup));
+  const [c] = await started(membersOf(context, "c", { restoreFrom: () => backup }));
   assert.deepEqual(await c.lines(), ["x/1"]);
 });
 
@@ -47,73 +59,111 @@ scenario("a member that has lost its log says that it is no survivor", async (co
   );
 });
 
-scenario("a member on existing data takes a snapshot and a backup before its first command", async (context) => {
-  const [x] = membersOf(context, "x", { protocol: "zab" }) as [Member];
-  x.ledger.lines.push("initial");
-  await started([x]);
-  await x.run((replica) => replica.snapshot());
-  const backup = await x.run((replica) => bytesOf(replica.backup({ survivor: true })));
-  const [a, b] = await started(membersOf(context, "ab"));
-  await a.run((replica) => replica.restore(backup));
-  assert.deepEqual(await b.lines(), ["initial"]);
-});
-
-async function backupWith(context: TestContext, name: string, version: number = 1): Promise<Uint8Array[]> {
-  const [member] = membersOf(context, name) as [Member];
-  Object.assign(member, { version, paddingBytes: 600_000 });
+/** Starts a member, after a crash if it is running, with this backup in `restoreFrom` or without the option. */
+function startWith(member: Member, backup: Uint8Array[] | undefined): void {
+  member.settings = { ...member.settings, restoreFrom: backup && (() => backup) };
   member.start();
-  await execute(member, name);
-  return member.run((replica) => bytesOf(replica.backup()));
 }
 
-scenario("of two restores at once, exactly one succeeds, and all members have its state", async (context) => {
-  const backups = [await backupWith(context, "x"), await backupWith(context, "y")];
-  const members = await started(membersOf(context, "abc"));
-  const results = await Promise.allSettled(
-    backups.map((each, i) => members[i]!.run((replica) => replica.restore(each))),
-  );
-  const winners = ["x/1", "y/1"].filter((_, i) => results[i]!.status === "fulfilled");
-  for (const member of members) assert.deepEqual(await member.lines(), winners);
-});
+for (const protocol of ["raft", "paxos", "zab"] as const) {
+  scenario(`on ${protocol}, calls that come before the last founder see the backup's state`, async (context) => {
+    const backup = await backupWith(context, "Ada");
+    const [a, b, c] = membersOf(context, "abc", { protocol }) as [Member, Member, Member];
+    b.isStored = false;
+    for (const member of [a, b]) startWith(member, backup);
+    const reads = [a, b].flatMap((member) =>
+      [false, true].map((stale) => member.run((replica) => replica.read(({ state }) => state.lines[0], { stale }))),
+    );
+    const booking = b.run((replica) => replica.execute("Bob"));
+    await sleep(3000);
+    startWith(c, backup);
+    assert.deepEqual(await Promise.all([...reads, booking]), ["Ada", "Ada", "Ada", "Ada", 2]);
+  });
 
-scenario(
-  "a restore that breaks off leaves a cluster that serves nothing, until another one succeeds",
-  async (context) => {
-    const [backup, later] = [await backupWith(context, "x"), await backupWith(context, "y", 2)];
-    const [a, b] = await started(membersOf(context, "abc"));
-    const flipped = backup.with(2, backup[2]!.with(100, 1));
-    for (const [chunks, message] of [
-      [later, /version 2/],
-      [[Uint8Array.of(1)], /is not a backup/],
-      [[...backup, ...backup], /damaged/],
-      [backup.slice(0, -1), /incomplete/],
-      [flipped, /damaged.*serves nothing/],
-    ] as const) {
-      await assert.rejects(
-        a.run((replica) => replica.restore(chunks)),
-        { code: "refused", message },
-      );
+  scenario(`on ${protocol}, the first state outlives a machine's disk, and a whole member's`, async (context) => {
+    const backup = await backupWith(context, "initial");
+    const [a, b, c] = await started(membersOf(context, "abc", { protocol, restoreFrom: () => backup }));
+    await b.run((replica) => replica.snapshot());
+    await execute(a, "x");
+    c.stop();
+    assert.equal(c.snapshots.length, 0);
+    c.ledger = { position: 0, lines: [], noise: 0 };
+    startWith(c, undefined);
+    assert.deepEqual(await c.lines(), ["initial", "x/1"]);
+    for (const given of [backup, undefined]) {
+      b.wipe();
+      b.restores = 0;
+      startWith(b, given);
+      assert.deepEqual([await b.lines(), b.restores], [["initial", "x/1"], 1]);
     }
-    await assert.rejects(execute(b, "early"), { code: "unavailable", outcome: "never", message: /restoring/ });
-    await assert.rejects(b.lines(), /restoring/);
-    await b.run((replica) => replica.restore(backup));
-    assert.deepEqual(await a.lines(), ["x/1"]);
-  },
-);
+  });
+}
 
-scenario("a member that gets a new disk in the middle of a restore ends with the whole backup", async (context) => {
-  const backup = await backupWith(context, "x");
+for (const mistake of ["no backup", "another backup", "another version", "another protocol"]) {
+  scenario(`nothing is founded while one founder has ${mistake}, and a restart corrects that`, async (context) => {
+    const [backup, other] = [await backupWith(context, "x"), await backupWith(context, "y")];
+    const members = membersOf(context, "abc", { restoreFrom: () => backup });
+    const [a, , c] = members as [Member, Member, Member];
+    if (mistake === "no backup") c.settings = {};
+    else if (mistake === "another backup") c.settings = { restoreFrom: () => other };
+    else if (mistake === "another version") c.version = 2;
+    else c.settings = { ...c.settings, protocol: "zab" };
+    for (const member of members) member.start();
+    for (const member of [a, c])
+      await assert.rejects(execute(member, "early"), { code: "unavailable", outcome: "never" });
+    assert.match(a.logged.join(), /c was restored from another backup|c would found a cluster with other/);
+    assert.deepEqual([a.restores, c.restores], [0, 0]);
+    Object.assign(c, { version: 1, settings: a.settings }).start();
+    for (const member of members) assert.deepEqual(await member.lines(), ["x"]);
+  });
+}
+
+scenario("a healthy cluster goes on if a wiped member is started with its latest backup", async (context) => {
   const [a, , c] = await started(membersOf(context, "abc"));
-  async function* slowly(): AsyncGenerator<Uint8Array> {
-    yield* backup.slice(0, 3);
-    await sleep(100);
-    c.wipe({ position: 1, lines: ["foreign"], noise: 0 });
-    c.start();
-    await eventually(() => c.replica?.status().fault?.includes("restoring"));
-    await sleep(1000);
-    c.start();
-    yield* backup.slice(3);
-  }
-  await a.run((replica) => replica.restore(slowly()));
+  const backup = await a.run((replica) => bytesOf(replica.backup()));
+  c.wipe();
+  startWith(c, backup);
+  await eventually(() => c.logged.join().includes("needs no backup"));
+  await sleep(3000);
+  await execute(a, "x");
+  startWith(c, undefined);
   assert.deepEqual(await c.lines(), ["x/1"]);
 });
+
+for (const cluster of ["quorate", "renamed"]) {
+  scenario(`two old disks that return to the recovered cluster "${cluster}" acknowledge nothing`, async (context) => {
+    const members = await started(membersOf(context, "abc"));
+    const [a, ...lost] = members;
+    await execute(a, "x");
+    const disks = lost.map(({ blocks, ledger, settings }) => ({ blocks, ledger, settings }));
+    const backup = await a.run((replica) => bytesOf(replica.backup({ survivor: true })));
+    for (const member of members) Object.assign(member, { settings: { cluster, restoreFrom: () => backup } }).wipe();
+    await started(members);
+    for (const [i, member] of lost.entries()) Object.assign(member, disks[i]).start();
+    for (const member of lost) await assert.rejects(execute(member, "sold twice"));
+    if (cluster === "renamed")
+      for (const { failure } of lost) assert.match(failure!.message, /has replaced the old one/);
+    assert.equal(a.failure, undefined);
+  });
+}
+
+scenario(
+  "old members stop when they meet a successor that does not list them, two recoveries later",
+  async (context) => {
+    const [a, b, c] = await started(membersOf(context, "abc"));
+    await execute(a, "x");
+    for (const member of [b, c]) member.stop();
+    for (let i = 0; i < 2; i++) {
+      const backup = await a.run((replica) => bytesOf(replica.backup({ survivor: true })));
+      a.wipe();
+      a.members = {};
+      startWith(a, backup);
+      await a.lines();
+    }
+    for (const member of [b, c]) member.start();
+    await eventually(() => b.failure && c.failure);
+    for (const { failure } of [b, c]) assert.match(failure!.message, /has replaced the old one/);
+    await execute(a, "y");
+    assert.deepEqual(await a.lines(), ["x/1", "y/1"]);
+  },
+);

@@ -12,18 +12,18 @@ import {
   QuorateError,
 } from "@quorate/calls";
 import type { ReplicaConfig, ReplicaOutput } from "@quorate/consensus";
+import type { Charter } from "@quorate/consensus/admission";
 import { type Group, publicError, soon } from "@quorate/host/portable";
 import { checkFlag, checkFunction, type OptionNames, refuseOptions } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import { Administration } from "./administration.ts";
-import { type Applier, isChunks } from "./applier.ts";
-import { type BackupParts, openBackup, restoreBackup, storeSnapshot } from "./backups.ts";
+import type { Applier } from "./applier.ts";
+import { type BackupParts, openBackup, storeSnapshot } from "./backups.ts";
 import type { Call } from "./calls.ts";
-import { escaped } from "./control.ts";
 import { isThenable } from "./jobs.ts";
 import { CALL_MS, CLOSE_MS } from "./lifetime.ts";
-import type { Chunks, CommandOf, ResultOf, SomeMachine } from "./machine.ts";
+import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 import { overloaded, Requests } from "./requests.ts";
 
 /**
@@ -50,6 +50,8 @@ export interface BackupOptions extends CallOptions {
   /**
    * Takes the backup without a majority, from this member's state and the rest of its log. Use it only if the other members are
    * lost for good. The backup lacks the commands that never reached this member, and may have some whose outcome was unknown.
+   *
+   * A cluster that is founded on this backup replaces this one, whose members stop serving when they meet it.
    */
   readonly survivor?: boolean | undefined;
 }
@@ -115,6 +117,8 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly group: Group<number>;
   readonly applier: Applier<M>;
   readonly timeoutMs?: number | undefined;
+  /** Returns the charter of this member's cluster, whose id goes into a survivor's backup. */
+  readonly charter?: () => Charter | undefined;
   /** Throws if the transport could not reach a member at this address. */
   readonly checkAddress?: (name: string, address: string | undefined) => void;
   /** Throws if the cluster may not grow. */
@@ -210,7 +214,7 @@ export class RunningReplica<M extends SomeMachine> {
       requests.checkOpen();
       const bytes = this.parts.applier.codec.encode(command);
       if (!ArrayBuffer.isView(bytes)) throw new TypeError("codec.encode must return a Uint8Array");
-      requests.submit(requests.calls.add("never", options, resolve, reject), escaped(bytes));
+      requests.submit(requests.calls.add("never", options, resolve, reject), bytes);
     });
   }
 
@@ -285,7 +289,9 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Takes a snapshot with every command that was acknowledged before the call, and resolves to a stream of bytes for {@link restore}.
+   * Takes a snapshot with every command that was acknowledged before the call, and resolves to a stream of bytes for the
+   * `restoreFrom` option of `open`.
+   *
    * Read the stream once, to its end, because a temporary file holds the snapshot until then. The default of `timeoutMs` is an
    * hour, and it does not limit the reading.
    *
@@ -300,26 +306,9 @@ export class RunningReplica<M extends SomeMachine> {
     return openBackup(this.backupParts, options, options.survivor === true);
   }
 
-  /**
-   * Makes a backup the state of a new cluster, on all of its members. Call it on one member, before the cluster executes its first
-   * command. From then on, the cluster serves nothing until a restore has succeeded. The default of `timeoutMs` is an hour.
-   *
-   * @param backup - The bytes that {@link backup} has produced, in chunks of any size.
-   * @throws QuorateError `refused` if the cluster has a state already, if the backup is damaged, or if a later restore replaces this
-   *   one. Otherwise `unavailable`, `cancelled` or `closed`. It is safe to call it again whatever the `outcome` is.
-   * @example
-   * await replica.restore(createReadStream("seats.backup"));
-   */
-  async restore(backup: Chunks, options: CallOptions = {}): Promise<void> {
-    checkCall(options);
-    if (!isChunks(backup))
-      throw new TypeError("restore needs a stream of Uint8Array, such as createReadStream(file) or [bytes]");
-    this.requests.checkOpen();
-    await restoreBackup(this.backupParts, backup, options);
-  }
-
   private get backupParts(): BackupParts {
-    return { group: this.parts.group, applier: this.parts.applier, requests: this.requests };
+    const { group, applier, charter } = this.parts;
+    return { group, applier, requests: this.requests, charter: charter?.() };
   }
 
   /**

@@ -3,6 +3,7 @@
 import { test } from "node:test";
 
 import {
+  backupOf,
   type Endpoint,
   open,
   type OpenOptions,
@@ -75,7 +76,7 @@ export class LedgerMachine {
 }
 
 export type Replica = RunningReplica<LedgerMachine>;
-type Settings = Partial<Pick<OpenOptions<LedgerMachine>, "protocol" | "checkpointBytes" | "cluster">>;
+type Settings = Partial<Pick<OpenOptions<LedgerMachine>, "protocol" | "checkpointBytes" | "cluster" | "restoreFrom">>;
 type Message = { readonly to: string; readonly bytes: Uint8Array } | { readonly task: number };
 
 export class Member {
@@ -167,7 +168,8 @@ export class Member {
       close: () => void (endpoint = undefined),
     };
     self.onMessage((message: Message, from) => {
-      if ("task" in message) void opening.then(this.tasks[message.task]);
+      // A member that has failed to open answers no task.
+      if ("task" in message) void opening.then(this.tasks[message.task], () => {});
       else if (message.to === this.address) endpoint?.receive(from, message.bytes);
     });
     const log = (facts: unknown, text?: string): void => {
@@ -194,8 +196,6 @@ export class Member {
       (replica) => (this.replica = replica),
       (error: Error) => (this.failure = error),
     );
-    // A member that has failed to open answers no task.
-    opening.catch(() => self.onMessage(() => {}));
   }
 }
 
@@ -231,10 +231,20 @@ export async function started(members: readonly Member[]): Promise<[Member, Memb
   return [first!, second!, third!];
 }
 
-export async function bytesOf(backup: Promise<AsyncIterable<Uint8Array>>): Promise<Uint8Array[]> {
+export async function bytesOf(
+  backup: AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>,
+): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of await backup) chunks.push(chunk);
   return chunks;
+}
+
+/** Returns a backup of existing data, which is one line. */
+export function backupWith(context: TestContext, line: string, paddingBytes: number = 0): Promise<Uint8Array[]> {
+  const owner = new Member(context, "owner", {});
+  owner.ledger.lines.push(line);
+  owner.paddingBytes = paddingBytes;
+  return bytesOf(backupOf(new LedgerMachine(owner)));
 }
 
 /** Defines a test that runs once in virtual time, without random faults. */

@@ -3,10 +3,10 @@
  * Header}. The other pieces are the machine's bytes, which are buffered in a spool.
  */
 
-import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
-import { bool, decode, demand, encode, invariant, struct, uint } from "@quorate/kernel";
+import type { SnapshotSink, SnapshotSource, VersionedCommand } from "@quorate/consensus";
+import { bytes, type Codec, decode, demand, encode, invariant, struct, uint } from "@quorate/kernel";
 
-import type { SharedSpool, Spool } from "./spool.ts";
+import type { Spool } from "./spool.ts";
 
 export interface Header {
   /** Number of commands in the log up to the snapshot. */
@@ -19,19 +19,17 @@ export interface Header {
   readonly position: number;
   /** The version of `apply` for the last of the `committed` commands. */
   readonly version: number;
-  /** How many restores of a backup have begun. */
-  readonly attempt: number;
-  /** Whether the last of them is unfinished. The snapshot then holds its pieces so far, instead of the machine's. */
-  readonly isRestoring: boolean;
+  /**
+   * How many commands precede the machine's chunks. They follow `position`, count towards `committed`, and are applied after
+   * the machine has restored its chunks. Only the first state of a recovered cluster has any: the rest of the survivor's log.
+   */
+  readonly commands: number;
 }
 
-const headerCodec = struct<Header>({
-  committed: uint,
-  position: uint,
-  version: uint,
-  attempt: uint,
-  isRestoring: bool,
-});
+const headerCodec = struct<Header>({ committed: uint, position: uint, version: uint, commands: uint });
+
+/** A command in a snapshot has its own version, because the version may have risen among a survivor's unconfirmed commands. */
+export const commandCodec: Codec<VersionedCommand> = struct<VersionedCommand>({ version: uint, bytes });
 
 /**
  * A snapshot that the replica wants to store or send. It is ready once the application's stream has been copied into a
@@ -83,12 +81,12 @@ export class IncomingSnapshot implements SnapshotSink {
   readonly isOwn: boolean;
   header: Header | undefined;
   /** Buffers the snapshot's bytes. It is undefined if the machine does not need the snapshot. */
-  spool: SharedSpool | undefined;
+  spool: Spool | undefined;
   /** Bytes that have arrived after the header. */
   length = 0;
-  private readonly spoolFor: (header: Header) => SharedSpool | undefined;
+  private readonly spoolFor: (header: Header) => Spool | undefined;
 
-  constructor(isOwn: boolean, spoolFor: (header: Header) => SharedSpool | undefined) {
+  constructor(isOwn: boolean, spoolFor: (header: Header) => Spool | undefined) {
     this.isOwn = isOwn;
     this.spoolFor = spoolFor;
   }

@@ -33,10 +33,9 @@ export function memorySpool(): Spool {
   };
 }
 
-/** A spool that knows its size, and can have several owners. Its bytes are freed when all of them have closed it. */
-export interface SharedSpool extends Spool {
+/** A spool that knows its size in bytes. */
+export interface SizedSpool extends Spool {
   readonly length: number;
-  share(): SharedSpool;
 }
 
 /** The spools of one member. It remembers them, because a replica does not close its snapshots when it stops. */
@@ -48,31 +47,23 @@ export class Spools {
     this.create = create;
   }
 
-  open(): SharedSpool {
+  open(): SizedSpool {
     const spool = this.create();
-    const owners = new Set<SharedSpool>();
     let length = 0;
     this.all.add(spool);
-    const share = (): SharedSpool => {
-      const owner: SharedSpool = {
-        get length() {
-          return length;
-        },
-        write(piece) {
-          spool.write(piece);
-          length += piece.length;
-        },
-        reader: () => spool.reader(),
-        share,
-        close: () => {
-          owners.delete(owner);
-          if (owners.size === 0 && this.all.delete(spool)) spool.close();
-        },
-      };
-      owners.add(owner);
-      return owner;
+    return {
+      get length() {
+        return length;
+      },
+      write(piece) {
+        spool.write(piece);
+        length += piece.length;
+      },
+      reader: () => spool.reader(),
+      close: () => {
+        if (this.all.delete(spool)) spool.close();
+      },
     };
-    return share();
   }
 
   /** Frees all spools. Call it only after the replica has stopped, because the replica may be reading one until then. */

@@ -6,16 +6,17 @@
  * entry, and a node that joins later also receives the state as a snapshot.
  */
 
-import type { NodeId } from "@quorate/kernel";
+import { type NodeId, uint } from "@quorate/kernel";
 
 import type { EngineName } from "./engines.ts";
 import type { Index, Term } from "./log/entry.ts";
 import type { LogVocabulary } from "./log/ordered-log.ts";
 import { initialConfiguration } from "./membership/changes.ts";
+import { NO_QUOTAS } from "./replica/cluster-settings.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
-import type { StateSource } from "./replica/replicated-state.ts";
-import type { StateMachine } from "./replica/state-machine.ts";
+import { outcomeCodec, ReplicatedState, type StateSource } from "./replica/replicated-state.ts";
+import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
 import { isValuePiece, type OnLost, ValueSink } from "./values/value-pieces.ts";
 import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
@@ -42,6 +43,18 @@ export function openFoundation<L extends LogVocabulary, R>(
   // A snapshot must cover at least one entry, so an empty log gets index 1 and term 1.
   const [index, term] = [Math.max(execution.applied, 1), Math.max(log.term, 1)];
   return { index, term, timeMs: execution.timeMs, source };
+}
+
+/**
+ * Turns a state machine's snapshot, which must have no large values, into the pieces of a new replica's snapshot.
+ * @param version - The cluster version with which the new group begins.
+ */
+export function* firstSnapshot(version: number, machine: SnapshotSource): Generator<Uint8Array, void> {
+  const state = new ReplicatedState<number>(Infinity, version);
+  state.settings = { version, ...NO_QUOTAS };
+  // A new replica has no sessions, so no result is encoded, and any codec for results will do.
+  yield state.write(outcomeCodec(uint));
+  for (let piece = machine.next(); piece !== undefined; piece = machine.next()) yield piece;
 }
 
 /**

@@ -1,5 +1,12 @@
 export { type Engine, type LogSettings } from "./engine.ts";
-export { changeFoundation, type Foundation, foundingRecords, type NewGroup, openFoundation } from "./founding.ts";
+export {
+  changeFoundation,
+  firstSnapshot,
+  type Foundation,
+  foundingRecords,
+  type NewGroup,
+  openFoundation,
+} from "./founding.ts";
 export { type EngineName, engines, isEngineName, virtualLog, virtualLogPlaceholder } from "./engines.ts";
 export type { LeaderNote } from "./leader/context.ts";
 export { LEADER_TIMES, type LeaderSettings } from "./leader/settings.ts";

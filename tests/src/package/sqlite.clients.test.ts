@@ -23,6 +23,7 @@ const KEYS = ["k", "l", "m"];
 const APPEND = "INSERT INTO seats VALUES (?, ?) ON CONFLICT DO UPDATE SET guest = guest || excluded.guest RETURNING *";
 const HOST = ownAddress();
 
+const operationsGuide = fs.readFileSync(path.join(ROOT, OPERATIONS), "utf8");
 const installed = new InstalledPackage();
 const programs = new Map<string, Program>();
 before(async () => {
@@ -32,22 +33,41 @@ before(async () => {
 });
 after(() => installed.remove());
 
-let cluster = "seats";
+function launch(name: string, variables: Record<string, string> = {}): Program {
+  const args = ["server.ts", name, String(portOf(name))];
+  const env = { HOST, NODE_OPTIONS: TYPESCRIPT_OPTIONS, ...variables };
+  const program = new Program(process.execPath, args, env, { cwd: installed.directory });
+  programs.set(name, program);
+  return program;
+}
 
 async function start(name: string): Promise<void> {
-  const args = ["server.ts", name, String(portOf(name))];
-  const program = new Program(
-    process.execPath,
-    args,
-    { HOST, CLUSTER: cluster, NODE_OPTIONS: TYPESCRIPT_OPTIONS },
-    { cwd: installed.directory },
-  );
-  programs.set(name, program);
-  await program.prints(/is listening/);
+  await launch(name).prints(/is listening/);
+}
+
+/** Starts a member with the variables of the guide's command for a restore. */
+async function restore(name: string, variables: Record<string, string> = {}): Promise<void> {
+  const [, cluster, file] = /^CLUSTER=(\S+) RESTORE_FROM=(\S+) node server\.ts/m.exec(operationsGuide)!;
+  await launch(name, { CLUSTER: cluster!, RESTORE_FROM: file!, ...variables }).prints(/is listening/);
+}
+
+/** Runs the line of the guide's shell commands that contains these words. */
+function follow(words: string) {
+  const line = operationsGuide.split("\n").find((each) => each.includes("curl") && each.includes(words))!;
+  return installed.succeeds(line.replace("127.0.0.1", HOST).replace("curl", "curl --noproxy '*'"));
+}
+
+async function reset(): Promise<void> {
+  await Promise.all(Array.from(programs.values(), (program) => program.killed()));
+  for (const name of programs.keys()) fs.rmSync(inFolder(name), { recursive: true, force: true });
+}
+
+function inFolder(name: string): string {
+  return path.join(installed.directory, name);
 }
 
 function portOf(name: string): number {
-  return 8001 + NAMES.indexOf(name);
+  return 8001 + "abcde".indexOf(name);
 }
 
 async function send(name: string, route: string, args: unknown = []) {
@@ -140,17 +160,6 @@ test("the guide's database is linearizable while members are killed and lose the
 });
 
 test("the guide's database goes through a release, a backup, the loss of two disks and a recovery", async (t) => {
-  const inFolder = (name: string): string => path.join(installed.directory, name);
-  const guide = fs.readFileSync(path.join(ROOT, OPERATIONS), "utf8");
-  /** Runs the line of the guide's shell commands that contains these words. */
-  const follow = (words: string) => {
-    const line = guide.split("\n").find((each) => each.includes("curl") && each.includes(words))!;
-    return installed.succeeds(line.replace("127.0.0.1", HOST).replace("curl", "curl --noproxy '*'"));
-  };
-  const reset = async (): Promise<void> => {
-    await Promise.all(Array.from(programs.values(), (program) => program.killed()));
-    for (const name of NAMES) fs.rmSync(inFolder(name), { recursive: true, force: true });
-  };
   const seats = async (name: string) => (await send(name, "seats")).body;
   const book = (name: string, seat: string) => send(name, "book", [seat, "Ada"]);
   const cancel = async () => (await send("a", "cancel", ["none"])).status;
@@ -184,9 +193,7 @@ test("the guide's database goes through a release, a backup, the loss of two dis
   await follow("/rescue");
   for (const expected of [["1A", "2B"], ["1A"]]) {
     await reset();
-    cluster += "-2";
-    await Promise.all(NAMES.map(start));
-    await follow("/restore");
+    await Promise.all(NAMES.map((name) => restore(name)));
     assert.equal(await cancel(), 400);
     await book("c", "3C");
     for (const name of NAMES)
@@ -194,9 +201,67 @@ test("the guide's database goes through a release, a backup, the loss of two dis
         await seats(name),
         [...expected, "3C"].map((seat) => ({ seat, guest: "Ada" })),
       );
-    await assert.rejects(follow("/restore"), /has a state already/);
     fs.copyFileSync(inFolder("earlier.backup"), inFolder("seats.backup"));
   }
+});
+
+test("existing data is recovered while a client retries and a founder is killed, and the lost members stop", async (t) => {
+  atEnd(t, reset);
+  await reset();
+  for (const file of ["machine.ts", "server.ts"]) installed.write(file, filesOf(GUIDE).get(file)!);
+  installed.write("import.ts", filesOf(OPERATIONS).get("import.ts")!);
+  // The photo makes the backup large, so that a founder needs many writes to store it.
+  installed.write(
+    "existing.ts",
+    `import Database from "better-sqlite3";
+    new Database("existing.sqlite").exec(\`
+      CREATE TABLE seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
+      WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000) INSERT INTO seats SELECT i, 'Eve' FROM n;
+      CREATE TABLE photos AS SELECT randomblob(40000000)\`).close();`,
+  );
+  await installed.succeeds(`${WITH_TYPESCRIPT} node existing.ts`);
+  fs.mkdirSync(inFolder("a"));
+  fs.copyFileSync(inFolder("existing.sqlite"), inFolder("a/db.sqlite"));
+  const onCopy = launch("a");
+  await until(() => onCopy.stderr.includes("founds no cluster"));
+  await reset();
+
+  /** Repeats a request while the member is down or the cluster is unavailable, and resolves to the first other answer. */
+  const retry = (name: string, route: string, args?: unknown) =>
+    until(async () => {
+      const answer = await send(name, route, args).catch(() => undefined);
+      return answer?.status !== 503 && answer;
+    });
+  await installed.succeeds(`${WITH_TYPESCRIPT} node import.ts`);
+  await Promise.all(NAMES.map((name) => restore(name, { CLUSTER: "seats" })));
+  for (const name of NAMES) assert.equal((await retry(name, "seats")).body.length, 1000);
+  assert.equal((await send("a", "book", ["1A", "Ada"])).status, 200);
+  for (const name of ["b", "c"]) await programs.get(name)!.killed();
+  await follow("/rescue");
+  await programs.get("a")!.killed();
+  fs.renameSync(inFolder("a"), inFolder("a.old"));
+
+  const settings = { MEMBERS: JSON.stringify({ a: `${HOST}:7101`, d: `${HOST}:7104`, e: `${HOST}:7105` }) };
+  await Promise.all(["a", "d"].map((name) => restore(name, settings)));
+  const early = Promise.all([retry("a", "book", ["1A", "Bob"]), retry("a", "seats")]);
+  const logBytes = (wal = inFolder("d/log/wal")): number =>
+    fs
+      .readdirSync(wal)
+      .reduce((sum, file) => sum + (fs.statSync(path.join(wal, file), { throwIfNoEntry: false })?.size ?? 0), 0);
+  const emptyBytes = logBytes();
+  const killed = until("d stores the backup", () => logBytes() > emptyBytes).then(() => programs.get("d")!.killed());
+  await Promise.all([restore("e", settings), killed]);
+  t.diagnostic(`d was killed with ${logBytes()} bytes in its log`);
+  await restore("d", settings);
+  const [booking, read] = await early;
+  assert.match(booking.body.error, /UNIQUE/);
+  assert.equal(read.body.length, 1001);
+
+  for (const old of [launch("b"), launch("c")]) {
+    assert.equal(await old.ended(), 1);
+    assert.match(old.stderr, /has replaced the old one/);
+  }
+  for (const name of ["a", "d", "e"]) assert.deepEqual(await retry(name, "seats"), read);
 });
 
 test("a snapshot has all rows, and is restored, while other connections are reading both databases", async () => {

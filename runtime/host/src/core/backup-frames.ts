@@ -9,6 +9,8 @@
 export interface Frame {
   readonly kind: number;
   readonly body: Uint8Array;
+  /** The checksum of the file up to the end of this frame. */
+  readonly checksum: number;
 }
 
 export interface BackupFormat {
@@ -74,7 +76,7 @@ export async function* readFrames(
       if (rest.length < length + CHECKSUM_BYTES) throw damaged("is incomplete");
       checksum = format.checksum(rest.subarray(0, length), format.checksum(head, checksum));
       if (new DataView(rest.buffer).getUint32(length, true) !== checksum) throw damaged("is damaged");
-      yield { kind: head[4]!, body: rest.subarray(0, length) };
+      yield { kind: head[4]!, body: rest.subarray(0, length), checksum };
     }
   } finally {
     await reader.close();

@@ -284,7 +284,7 @@ function objectionText(objection: Objection, peer: NodeId): string {
     case "otherSeed":
       return `${peer} belongs to a cluster with another name or token. That is harmless if its machine was reused. If the two belong together, find the node with the wrong token, give it the same one, and start it on a new data directory`;
     case "otherState":
-      return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings`;
+      return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings. A member that joins a running cluster needs no backup`;
     case "otherCluster":
       return `${peer} belongs to another cluster, which was founded separately. ${OWN_TOKEN}`;
     case "otherFounders":

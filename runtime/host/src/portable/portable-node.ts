@@ -7,7 +7,14 @@
  */
 
 import { members, traitsOf } from "@quorate/consensus";
-import { NO_ORIGIN, type Contact, pageCodec, type Standing } from "@quorate/consensus/admission";
+import {
+  NO_ORIGIN,
+  type Charter,
+  type Contact,
+  type Origin,
+  pageCodec,
+  type Standing,
+} from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
@@ -15,6 +22,7 @@ import { soon, Turn } from "@quorate/net/turn";
 
 import type { Driver, SharedLog } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
+import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
@@ -85,6 +93,8 @@ export class PortableNode {
    */
   private appended = 0;
   private durable = 0;
+  /** The group that may begin with a state from the application, if there is one. */
+  private founding: FoundingGroup | undefined;
   private state: "new" | "starting" | "running" | "stopped" = "new";
   private starting: Promise<void> | undefined;
   private stopping: Promise<void> | undefined;
@@ -122,8 +132,16 @@ export class PortableNode {
     return this.admission?.standing;
   }
 
-  /** Hosts a replicated state machine. Call it before {@link start}. @throws HostError if the id is in use. */
-  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+  get charter(): Charter | undefined {
+    return this.standing?.charter;
+  }
+
+  /**
+   * Hosts a replicated state machine. Call it before {@link start}.
+   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @throws HostError if the id is in use.
+   */
+  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
     const { group, hosted } = hostGroup(options, {
       self: this.name,
       log: this.sharedLog,
@@ -137,9 +155,17 @@ export class PortableNode {
       onMembers: () => soon(() => this.onMembers()),
       onFatal: (error) => this.fail(error),
     });
-    this.add(options.id, hosted);
+    const founding =
+      loadFirstState &&
+      new FoundingGroup(options.id, hosted, loadFirstState, {
+        log: this.sharedLog,
+        charter: () => this.charter,
+        onFatal: (error) => this.fail(error),
+      });
+    this.founding ??= founding;
+    this.add(options.id, founding ?? hosted);
     this.groups.push(group);
-    this.deferred.set(options.id, hosted);
+    this.deferred.set(options.id, founding ?? hosted);
     return group;
   }
 
@@ -196,6 +222,7 @@ export class PortableNode {
       onFailure: (error) => this.fail(error),
     });
     this.log = log;
+    const origin = (await this.founding?.prepare()) ?? NO_ORIGIN;
     this.checkNotStopped();
     this.isTransportOpen = true;
     await this.options.transport.open({
@@ -207,7 +234,7 @@ export class PortableNode {
     this.checkNotStopped();
     this.state = "running";
     this.keepAlive = setInterval(() => {}, 60_000);
-    await this.until(() => this.startAdmission(log));
+    await this.until(() => this.startAdmission(log, origin));
     for (const [id, each] of this.hosted) if (!this.groups.some((group) => group.id === id)) each.start();
     let timer: NodeJS.Timeout | undefined;
     const delayMs = this.standing!.peers.length > 0 ? ANSWER_MS : 0;
@@ -215,7 +242,7 @@ export class PortableNode {
     this.wake = undefined;
   }
 
-  private startAdmission(log: MemberLog): void {
+  private startAdmission(log: MemberLog, origin: Origin): void {
     const { name: self, run, turn, warnings } = this;
     const { members: configured, cluster: seed, isPersistent, mayFound = true, logger } = this.options;
     const founders = isPersistent ? [...configured.keys()].toSorted() : [];
@@ -233,7 +260,7 @@ export class PortableNode {
         foundsAlone: founders.length === 1,
         // Only a replicated group can take in a new storage. Any other process would go on without its records.
         mayRejoin: this.groups.length > 0,
-        origin: NO_ORIGIN,
+        origin,
         resumesUnasked: false,
         storedGroups: [],
         isDamaged: false,

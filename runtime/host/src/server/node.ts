@@ -18,6 +18,7 @@ import { checkDamage, damageOfLog, damageOfPage } from "./health/damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
 import { droppedIn } from "./dropped-entries.ts";
+import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
 import { HealthWatch } from "./health/health.ts";
@@ -73,6 +74,8 @@ export class Node {
   private gates: ReadonlyMap<NodeId, PeerStanding> = new Map();
   private readonly health: HealthWatch;
   private readonly quorumWatch = new QuorumWatch(this);
+  /** The group that may begin with a state from the application, if there is one. */
+  private founding: FoundingGroup | undefined;
   private state: "new" | "starting" | "running" | "stopped" = "new";
   /** Resolves when {@link start} has finished, whether or not it succeeded. */
   private starting: Promise<unknown> | undefined;
@@ -254,9 +257,10 @@ export class Node {
   /**
    * Hosts a replicated state machine, either before the start or while the node is running. A group that has data from
    * an earlier run must be added before the start, so that its data is recovered.
+   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
    * @throws HostError if the id is in use, or was used before.
    */
-  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
     this.checkId(options.id);
     const { group, hosted } = hostGroup(options, {
       self: this.name,
@@ -272,7 +276,15 @@ export class Node {
       onMembers: () => this.onMembers(),
       onFatal: (error) => this.onThrown(options.id, error),
     });
-    this.add(options.id, hosted, group);
+    const founding =
+      loadFirstState &&
+      new FoundingGroup(options.id, hosted, loadFirstState, {
+        log: this.log,
+        charter: () => this.charter,
+        onFatal: (error) => this.fail(error),
+      });
+    this.founding ??= founding;
+    this.add(options.id, founding ?? hosted, group);
     return group;
   }
 
@@ -383,9 +395,10 @@ export class Node {
       for (const file of directory.mended) this.logger.warn(`${file} was damaged, and has been written again`);
       if (options.logDir !== undefined) placeLog(directory, options.logDir);
       await this.recoverLog(directory);
+      const origin = this.abstains ? undefined : await this.founding?.prepare();
       const address = await this.listen();
       // The links open only as the admission process says.
-      if (!this.isStopped) await this.admission.start(this.transport!, [...this.processes.recordedGroups]);
+      if (!this.isStopped) await this.admission.start(this.transport!, [...this.processes.recordedGroups], origin);
       // `stop` may have been called in the meantime, and is waiting for the start to end.
       if (this.isStopped) throw new HostError({ code: "stopped" });
       const error = this.admission.conclude();

@@ -20,12 +20,17 @@ const LOST_PIECE = encode(groupRecordCodec, { type: "lostPiece" });
 /** An encoded record begins with the tag of its type. */
 const [PIECE_TAG] = encode(groupRecordCodec, { type: "piece", first: true, origin: undefined, data: new Uint8Array() });
 
+/** Whether an encoded record of a group is a piece of a snapshot. */
+export function isPiece(record: Uint8Array): boolean {
+  return record[0] === PIECE_TAG;
+}
+
 /**
  * Returns the stand-in for an encoded record of a group's checkpoint. The pieces of the state can be fetched from other
  * members (replica-S28). The other records hold the votes and the log, and are stored a second time.
  */
 export function standInOf(record: Uint8Array): Uint8Array {
-  return record[0] === PIECE_TAG ? LOST_PIECE : record;
+  return isPiece(record) ? LOST_PIECE : record;
 }
 
 /**

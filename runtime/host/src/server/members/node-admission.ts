@@ -109,9 +109,10 @@ export class NodeAdmission {
   /**
    * Starts the process, and resolves once it has recorded this start, or {@link stop} was called.
    * @param storedGroups - The groups that have records in the log.
+   * @param origin - The origin of a first state that is not in the directory yet. Default: that of the directory.
    * @throws StorageError if the page cannot be written.
    */
-  async start(transport: Transport, storedGroups: readonly number[]): Promise<void> {
+  async start(transport: Transport, storedGroups: readonly number[], origin: Origin = this.origin): Promise<void> {
     const { node } = this;
     const { name, dataDir } = this.options;
     markIndependent(dataDir, this.options.isIndependent === true);
@@ -131,7 +132,7 @@ export class NodeAdmission {
     const process: HostedAdmission = new HostedAdmission({
       ...node,
       self: name,
-      config: this.configOf(storedGroups),
+      config: this.configOf(storedGroups, origin),
       log: pageFile,
       transport: {
         send: (to, _id, _codec, sent) => {
@@ -211,7 +212,7 @@ export class NodeAdmission {
     return isReplaced ? { type: "replaced" } : verdict;
   }
 
-  private configOf(storedGroups: readonly number[]): AdmissionOptions["config"] {
+  private configOf(storedGroups: readonly number[], origin: Origin): AdmissionOptions["config"] {
     const { options } = this;
     const { run, addresses } = this.node;
     const { name, dataDir, seed = "", resumesUnasked = false, founding = "all" } = options;
@@ -228,7 +229,7 @@ export class NodeAdmission {
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
       // A damaged disk runs no group, so its first state does not matter.
-      origin: this.damage === undefined ? this.origin : NO_ORIGIN,
+      origin: this.damage === undefined ? origin : NO_ORIGIN,
       resumesUnasked,
       storedGroups,
       isDamaged: this.damage?.type === "log",
