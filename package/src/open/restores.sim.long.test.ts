@@ -118,6 +118,21 @@ for (const mistake of ["no backup", "another backup", "another version", "anothe
   });
 }
 
+scenario("the first command after an old backup has the version of the founders' code", async (context) => {
+  const [old] = await started(membersOf(context, "o"));
+  await execute(old, "x");
+  const backup = await old.run((replica) => bytesOf(replica.backup()));
+  const [a, b, c] = membersOf(context, "abc", { restoreFrom: () => backup }) as [Member, Member, Member];
+  for (const member of [a, b, c]) member.version = 3;
+  c.start();
+  await eventually(() => c.replica);
+  // This founder never reports its version, so the leader cannot raise the cluster's version after the founding.
+  Object.defineProperty(c.replica!["parts"].group["replica"], "sendReport", { value() {} });
+  for (const member of [a, b]) member.start();
+  await execute(a, "y");
+  assert.deepEqual(await a.lines(), ["x/1", "y/3"]);
+});
+
 scenario("a healthy cluster goes on if a wiped member is started with its latest backup", async (context) => {
   const [a, , c] = await started(membersOf(context, "abc"));
   const backup = await a.run((replica) => bytesOf(replica.backup()));

@@ -76,15 +76,6 @@ test("a machine that cannot load the backup serves nothing, and corrected code g
   assert.deepEqual(await members.lines("a"), ["x"]);
 });
 
-test("the first command after an old backup has the version of the present code", async (t) => {
-  const machine = Object.assign(new Journal(), { version: 3, apply: async (...args: unknown[]) => Number(args[2]) });
-  const replica = await new Members(t, "a").open("a", {
-    machine,
-    restoreFrom: () => backupOf(new StoredJournal(["x"])),
-  });
-  assert.equal(await replica.execute("y"), 3);
-});
-
 test("a founder that has stopped while it stored its backup goes on only with the same one", async (t) => {
   const lines = ["x".repeat(1_500_000)];
   const restoreFrom = () => backupOf(new StoredJournal(lines));
