@@ -13,8 +13,8 @@ import { rowOf } from "../storage/rows.ts";
 import { ChangeFeed, type ChangeFeedOptions } from "./change-feed.ts";
 import { HookCalls } from "./hook-calls.ts";
 
-/** Returns a feed with a backlog of the documents "0" to "99". Its hook takes 100 ms, and has two slots. */
-function start(t: TestContext) {
+/** Returns a feed with a backlog of the documents "0" to "99". Its hook takes 100 ms, or hangs for the `hanging` ones. */
+function start(t: TestContext, changeCalls = 2, hanging: readonly string[] = []) {
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] });
   const [documents, clock] = [new DocumentStore(), { ...systemClock, now: () => Date.now() }];
   const called: string[] = [];
@@ -22,14 +22,14 @@ function start(t: TestContext) {
   const apply = (command: DocumentCommand) => documents.apply(encode(commandCodec, command), { timeMs: 1 });
   const change: ChangeFeedOptions["change"] = ({ document }, reply) => {
     called.push(document);
-    clock.after(100, () => reply(undefined));
+    if (!hanging.includes(document)) clock.after(100, () => reply(undefined));
   };
   const options = {
     documents,
     clock,
     change,
     changeMs: 10,
-    changeCalls: 2,
+    changeCalls,
     hookMs: 1000,
     onError: rethrow,
     onHookFailure() {},
@@ -60,6 +60,18 @@ test("awaited changes overtake the backlog, but leave it half of the calls", (t)
   ["97", "98", "99"].forEach(remove);
   pass(200);
   assert.deepEqual(called.toSorted(), ["0", "1", "2", "3", "97", "98"]);
+});
+
+test("awaited changes and hanging retries together still leave a call for the backlog", (t) => {
+  const { feed, called, remove, pass } = start(t, 4, ["0", "1", "2", "3"]);
+  feed.lead(true);
+  pass(1300);
+  for (let at = 40; at < 100; at++) remove(`${at}`);
+  pass(1000);
+  called.length = 0;
+  pass(1000);
+  const ordinary = called.map(Number).filter((at) => at > 3 && at < 40);
+  assert.ok(ordinary.length >= 9, `the hook was called for ${called.join()}`);
 });
 
 test("an awaited change that a new leader fetches late overtakes the backlog", (t) => {

@@ -264,11 +264,11 @@ export class ChangeFeed {
 
   private startCalls(): void {
     const { changeCalls } = this.options;
-    const half = Math.max(1, changeCalls >> 1);
-    // Urgent changes have priority for only half of the slots, so that a long import with `replace` cannot starve people's edits.
-    this.startFrom(this.urgent, half);
+    // Urgent changes have priority for only half of the slots that retries leave free. Otherwise a long import with
+    // `replace` could starve people's edits.
+    this.startFrom(this.urgent, halfOf(changeCalls - this.dueAgain.running));
     // Retries come before new changes, so that a steady stream of those cannot starve them.
-    this.startFrom(this.dueAgain, half);
+    this.startFrom(this.dueAgain, halfOf(changeCalls));
     this.startFrom(this.due, changeCalls);
     this.startFrom(this.urgent, changeCalls);
   }
@@ -351,4 +351,8 @@ export class ChangeFeed {
       }
     });
   }
+}
+
+function halfOf(slots: number): number {
+  return Math.max(1, slots >> 1);
 }
