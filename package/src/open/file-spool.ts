@@ -3,8 +3,11 @@
  * this is the only part of `open` that needs Node.
  */
 
+import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
+
+import { invariant } from "@quorate/kernel";
 
 import { PIECE_BYTES, type Spool, stillOpen } from "./spool.ts";
 
@@ -13,7 +16,9 @@ import { PIECE_BYTES, type Spool, stillOpen } from "./spool.ts";
  * synchronous because the replica's steps are. They do not wait for the disk, since the file is never synced.
  */
 export function fileSpool(directory: string): Spool {
-  const name = path.join(directory, "snapshot.tmp");
+  // Each spool needs its own name. On Windows a deleted file can keep its name until it is closed, so a second spool with
+  // the same name could empty the first one.
+  const name = path.join(directory, `snapshot-${randomUUID()}.tmp`);
   let file: number | undefined = openSync(name, "w+", 0o600);
   unlinkSync(name);
   let written = 0;
@@ -29,6 +34,7 @@ export function fileSpool(directory: string): Spool {
         if (offset === end) return undefined;
         const piece = new Uint8Array(Math.min(PIECE_BYTES, end - offset));
         const length = readSync(stillOpen(file), piece, 0, piece.length, offset);
+        invariant(length > 0, "a spool's file has all the bytes that were written to it");
         offset += length;
         return piece.subarray(0, length);
       };
