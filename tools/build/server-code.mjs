@@ -80,11 +80,23 @@ function withPortableLoading(code) {
   return required.replaceAll(/\brequire\("([^"]+)"\)/g, (call, specifier) => {
     // A user's bundle has no `require` for Node's own modules if it is an ES module.
     if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
+    if (!(packageOf(specifier) in peers)) return call;
+    const preferred = specifier.startsWith("@ethereumjs/") ? returnOfEsModule(specifier) : "";
     // Bundlers tolerate a missing package only inside `try`.
-    return packageOf(specifier) in peers
-      ? `(() => { try { return ${call}; } catch (error) { throw error; } })()`
-      : call;
+    return `(() => { ${preferred} try { return ${call}; } catch (error) { throw error; } })()`;
   });
+}
+
+/**
+ * Generates a statement that returns an EthereumJS package's build as ES modules. A plain `require` gets the CommonJS build,
+ * which reads each imported constant through getters, and so executes contracts more slowly (decision 0098). The statement
+ * does nothing if the ES modules are missing, as they are after a tool such as Next.js has copied only the files that it traced.
+ */
+function returnOfEsModule(specifier) {
+  return `try {
+    const load = globalThis.process.getBuiltinModule("node:module").createRequire(__filename);
+    return load(load.resolve("${specifier}").replace(/cjs(.index.js)$/, "esm$1"));
+  } catch {}`;
 }
 
 function packageOf(specifier) {
