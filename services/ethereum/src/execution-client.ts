@@ -9,6 +9,7 @@ import type { Block } from "@ethereumjs/block";
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Account, type Address, bigIntMin, bytesToHex, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
+import { LRUCache } from "lru-cache";
 
 import { Chain } from "./chain/chain.ts";
 import { type ExecutedBlock, parentOf } from "./chain/executed-block.ts";
@@ -79,7 +80,10 @@ export class ExecutionClient {
   /**
    * Caches the accounts that the pool has read from the head's state, because many transactions have the same sender.
    */
-  private readonly headAccounts = new Map<string, Promise<Account>>();
+  private readonly headAccounts = new LRUCache<string, Promise<Account>, Address>({
+    max: CACHED_ACCOUNTS,
+    memoMethod: (_key, _stale, { context: address }) => this.stateAfter(this.chain.head).account(address),
+  });
   private pendingBlock: { readonly key: string; readonly block: Promise<ExecutedBlock> } | undefined;
   private predecessors: Predecessors | undefined;
   /** The temporary state of each preview block, such as the `pending` block. It is never written to the store. */
@@ -108,7 +112,7 @@ export class ExecutionClient {
       senders: settings.senders,
       head: () => chain.head,
       gasLimit: () => this.gasLimit,
-      accountOf: (address) => this.headAccount(address),
+      accountOf: (address) => this.headAccounts.memo(address.toString(), { context: address }),
     });
     this.executor = new Executor({
       rules,
@@ -263,17 +267,6 @@ export class ExecutionClient {
       return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions);
     });
     return this.predecessors.after(sender.toString(), waiting);
-  }
-
-  private headAccount(address: Address): Promise<Account> {
-    const key = address.toString();
-    let account = this.headAccounts.get(key);
-    if (account === undefined) {
-      if (this.headAccounts.size >= CACHED_ACCOUNTS) this.headAccounts.clear();
-      account = this.stateAfter(this.chain.head).account(address);
-      this.headAccounts.set(key, account);
-    }
-    return account;
   }
 
   private draft(): Draft {

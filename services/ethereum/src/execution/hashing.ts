@@ -5,16 +5,11 @@
 
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import wasm from "hash-wasm/dist/keccak.umd.min.js";
+import { LRUCache } from "lru-cache";
 
 /** The longest input that is cached. It is two words, which is what Solidity hashes to locate an entry of a mapping. */
 const SHORT_BYTES = 64;
-/**
- * The cache has two generations of at most this many entries. When the recent one is full, it replaces the older one.
- */
-const MOST = 20_000;
-
-let recent = new Map<string, Uint8Array>();
-let older: ReadonlyMap<string, Uint8Array> = new Map();
+const cache = new LRUCache<string, Uint8Array>({ max: 40_000 });
 
 let hasher: Awaited<ReturnType<typeof wasm.createKeccak>> | undefined;
 
@@ -29,14 +24,8 @@ export async function loadFastHashing(): Promise<void> {
 export function keccak256(data: Uint8Array): Uint8Array {
   if (data.length > SHORT_BYTES) return compute(data);
   const key = textOf(data);
-  const known = recent.get(key);
-  if (known !== undefined) return known;
-  const hash = older.get(key) ?? compute(data);
-  if (recent.size >= MOST) {
-    older = recent;
-    recent = new Map();
-  }
-  recent.set(key, hash);
+  let hash = cache.get(key);
+  if (hash === undefined) cache.set(key, (hash = compute(data)));
   return hash;
 }
 
