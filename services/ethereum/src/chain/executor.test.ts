@@ -103,7 +103,8 @@ test("a transition changes the gas limit from its block on, and the pool drops w
   ];
   const { chain, pool, executor } = client;
   const large = createLegacyTx({ gasLimit: 100_001, gasPrice: 3_000_000_000n }, { common: rules }).sign(keys[0]!);
-  for (const tx of [large, legacy()]) await pool.add(tx);
+  const fitting = createLegacyTx({ gasLimit: 100_000, gasPrice: 3_000_000_000n }, { common: rules }).sign(keys[1]!);
+  for (const tx of [large, fitting]) await pool.add(tx);
   const grow = async () => {
     await chain.adopt((await extend(client, chain.head)).hash);
     return chain.head.block.header.gasLimit;

@@ -49,7 +49,7 @@ export interface Proposal {
 export interface BuildOptions {
   /** Aborts the build, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** No further transaction is started after this many milliseconds. */
+  /** After this many milliseconds, the block takes only as many further transactions as fit into {@link LATE_GAS}. */
   readonly beginMs?: number;
   /** The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}. */
   readonly transactionMs?: number;
@@ -92,6 +92,11 @@ const EXTRA_BYTES = 32;
 const GAS_PER_ITEM = 500n;
 /** The RLP items that every payload may have, for its header. */
 const HEADER_ITEMS = 100;
+/**
+ * The gas that a block may still use when its time is up. It lets transfers pass a sender with a higher tip whose work
+ * takes each block's whole time. The slowest work needs about half a second for this much gas.
+ */
+const LATE_GAS = 500_000n;
 
 /**
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
@@ -326,8 +331,10 @@ async function fill(
    */
   const skipped = new Set<string>();
   let bytesLeft = BLOCK_BYTES - HEADER_BYTES;
+  let lateLimit: bigint | undefined;
   for (const tx of candidates) {
-    if (performance.now() > deadlineMs) return;
+    if (performance.now() > deadlineMs) lateLimit ??= execution.gasUsed + LATE_GAS;
+    if (lateLimit !== undefined && execution.gasUsed + tx.gasLimit > lateLimit) continue;
     const sender = tx.getSenderAddress();
     const key = sender.toString();
     if (skipped.has(key)) continue;

@@ -194,6 +194,7 @@ export class NetworkNode {
       genesis: genesisHash,
       limitMs: () => this.pace.proposeMs,
       validators: () => engine.validators,
+      onSlow: (details) => node.logger.warn(details, "a transaction exceeds the time limit"),
       ask: (request) => this.consensus.request(request, () => {}),
       mine: (header, target) => this.miner.search(header, target, headMs() - node.clock.wallMs()),
       onInvalid: (hash, reason) => {

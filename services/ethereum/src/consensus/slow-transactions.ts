@@ -23,6 +23,8 @@ export interface SlowOptions {
   /** Returns the processor time that a transaction in the next block may take. */
   readonly limitMs: () => number;
   readonly validators: () => readonly Validator[];
+  /** Called when a transaction has exceeded the limit on this node. */
+  readonly onSlow?: (details: { readonly hash: Hex; readonly limitMs: number }) => void;
 }
 
 const REMEMBERED = 10_000;
@@ -41,7 +43,7 @@ export class SlowTransactions {
     client.chain.onHead(({ added }) => added.forEach((block) => this.countReport(block)));
   }
 
-  /** Builds a block from the pool's transactions. No further transaction is started after half of the time limit. */
+  /** Builds a block from the pool's transactions. After half of the time limit, only a few small ones are added. */
   async build(parent: ExecutedBlock, proposal: Proposal, signal: AbortSignal): Promise<ExecutedBlock> {
     const { client, exceededMs, reporters } = this;
     const transactionMs = this.options.limitMs();
@@ -56,6 +58,7 @@ export class SlowTransactions {
       } catch (error) {
         if (!(error instanceof TooSlow)) throw error;
         exceededMs.set(error.transaction, transactionMs);
+        this.options.onSlow?.({ hash: error.transaction, limitMs: transactionMs });
         // Start again, also with the transactions that have arrived meanwhile. Of those not tried yet, take only much smaller
         // ones. A series of slow transactions then costs a block the limit only once, and cannot keep transfers out.
         const index = candidates.findIndex((tx) => hashOf(tx) === error.transaction);

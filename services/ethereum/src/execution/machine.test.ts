@@ -10,7 +10,7 @@ import { MemoryStore } from "../storage/store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { Machine, type MachineOptions } from "./machine.ts";
 import { Rules } from "./rules.ts";
-import { ExecutionTimeout } from "./stopwatch.ts";
+import { ExecutionTimeout, Stopwatch } from "./stopwatch.ts";
 
 const rules = new Rules({ chainId: 7, hardfork: "osaka" });
 const to = createAddressFromString(`0x${"11".repeat(20)}`);
@@ -33,7 +33,7 @@ test("calls without a loop are aborted at the time limit, too", async () => {
 test("expensive instructions are aborted at the time limit, although they make few jumps or none", async (t) => {
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 20));
-  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * nowMs, system: 0 }));
+  t.mock.method(Stopwatch, "cpuMs", () => nowMs);
   const hashing = "6110005f2050"; // Hashes 4 KiB of memory.
   for (const code of [`5b${hashing}5f56`, hashing.repeat(100)]) {
     const work = (vm: VM) => vm.evm.runCode({ code: hexToBytes(`0x${code}`), gasLimit: 100_000n });
@@ -43,7 +43,7 @@ test("expensive instructions are aborted at the time limit, although they make f
 
 test("time in which the process is paused counts neither in a loop nor inside a precompiled contract", async (t) => {
   // The wall clock runs on, but the process gets no processor time.
-  t.mock.method(process, "cpuUsage", () => ({ user: 0, system: 0 }));
+  t.mock.method(Stopwatch, "cpuMs", () => 0);
   const rounds = Buffer.alloc(213);
   rounds.writeUInt32BE(50_000);
   const calls = [
@@ -68,7 +68,7 @@ test("other work that the thread does while an execution waits for the disk or h
   });
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 20));
-  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * nowMs, system: 0 }));
+  t.mock.method(Stopwatch, "cpuMs", () => nowMs);
   const pause = () => Promise.resolve().then(() => (nowMs += 60_000));
   const get = nodes.get.bind(nodes);
   t.mock.method(nodes, "get", (key: string) => pause().then(() => get(key)));

@@ -1,29 +1,24 @@
+import { existsSync, openSync, readSync } from "node:fs";
+
 /** Thrown when an execution exceeds its time limit. */
 export class ExecutionTimeout extends Error {
   override readonly name = "ExecutionTimeout";
 }
 
-/**
- * Measures the processor time of an execution, so that nothing times out just because the machine is busy or the process
- * was paused. The system reports that time for the whole process, so other threads, such as a miner, can inflate it.
- * Each interval is therefore capped at the wall-clock time that has elapsed.
- */
+/** Measures the processor time of an execution, so that nothing times out because the machine is busy or the process was paused. */
 export class Stopwatch {
+  /** Returns the processor time that this thread has used, in milliseconds. */
+  static cpuMs: () => number = threadClock() ?? processClock();
   limitMs: number = Infinity;
-  private spentMs = 0;
-  /** The two clocks at the moment up to which `spentMs` counts. */
-  private since = clocks();
+  private startMs = Stopwatch.cpuMs();
 
   /** Returns the milliseconds that the execution has spent. */
   read(): number {
-    const [since, now] = [this.since, clocks()];
-    this.since = now;
-    return (this.spentMs += Math.min(now.wallMs - since.wallMs, now.cpuMs - since.cpuMs));
+    return Stopwatch.cpuMs() - this.startMs;
   }
 
   set(spentMs: number): void {
-    this.spentMs = spentMs;
-    this.since = clocks();
+    this.startMs = Stopwatch.cpuMs() - spentMs;
   }
 
   throwIfLate(): void {
@@ -38,7 +33,26 @@ export class Stopwatch {
   }
 }
 
-function clocks() {
-  const { user, system } = process.cpuUsage();
-  return { wallMs: performance.now(), cpuMs: (user + system) / 1000 };
+/**
+ * Returns Linux's clock for this thread's processor time, for which Node 20 has no function. The whole process's time is
+ * much higher after a start, while V8's other threads compile the code.
+ */
+function threadClock(): (() => number) | undefined {
+  const path = "/proc/thread-self/schedstat";
+  if (!existsSync(path)) return undefined;
+  const [file, text] = [openSync(path, "r"), Buffer.alloc(24)];
+  // The file begins with the time in nanoseconds, which stays 0 if the kernel keeps no such statistics.
+  const read = () => Number.parseInt(text.toString("latin1", 0, readSync(file, text, { position: 0 })), 10) / 1e6;
+  return read() > 0 ? read : undefined;
+}
+
+/** Returns a clock of the whole process's time. Other threads inflate that, so each interval is capped by the wall clock. */
+export function processClock(): () => number {
+  let last = { wallMs: 0, cpuMs: 0, totalMs: 0 };
+  return () => {
+    const { user, system } = process.cpuUsage();
+    const [wallMs, cpuMs] = [performance.now(), (user + system) / 1000];
+    last = { wallMs, cpuMs, totalMs: last.totalMs + Math.min(wallMs - last.wallMs, cpuMs - last.cpuMs) };
+    return last.totalMs;
+  };
 }

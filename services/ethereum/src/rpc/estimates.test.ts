@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { BlockExecution } from "../execution/block-execution.ts";
+import { Stopwatch } from "../execution/stopwatch.ts";
 import { WorldState } from "../execution/world-state.ts";
 import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 
@@ -76,7 +77,7 @@ test("each execution of an estimate has the whole time limit of a call", async (
   const now = performance.now.bind(performance);
   let addedMs = 0;
   t.mock.method(performance, "now", () => now() + addedMs);
-  t.mock.method(process, "cpuUsage", () => ({ user: 1000 * addedMs, system: 0 }));
+  t.mock.method(Stopwatch, "cpuMs", () => addedMs);
   t.mock.method(WorldState.prototype, "getStorage", async () => ((addedMs += 4000), new Uint8Array()));
   await ask("eth_estimateGas", message);
   assert.equal(addedMs, 8000);
