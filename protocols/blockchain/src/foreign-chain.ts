@@ -6,7 +6,7 @@ export class ForeignChain extends Error {
     super(
       "the data directory has a chain that was created with other settings: " +
         "use the consensus protocol, chain id, gas limits, periods, timeout, validators and accounts with which that chain began, or an empty directory. " +
-        "A running chain changes its block gas limit, periods or timeout through a transition",
+        "Only a consortium's chain can change its block gas limit, periods or timeout later, through a transition",
     );
   }
 }
