@@ -31,7 +31,9 @@ Reflect.decorate([Post()], Topups.prototype, "add", Object.getOwnPropertyDescrip
 Controller("topups")(Topups);
 
 class App {}
-const database = TypeOrmModule.forRoot({ type: "postgres", url: process.env.DATABASE_URL, entities: [Wallet] });
-Module({ imports: [database], controllers: [Topups] })(App);
+const database = TypeOrmModule.forRoot({ type: "postgres", url: process.env.DATABASE_URL, autoLoadEntities: true });
+Module({ imports: [database, TypeOrmModule.forFeature([Wallet])], controllers: [Topups] })(App);
 
-await (await NestFactory.create(App, { logger: false })).enableShutdownHooks().listen(80);
+const app = await NestFactory.create(App, { logger: false });
+if (app.get(DataSource).entityMetadatas.length !== 1) throw new Error("TypeORM has the entities of other starts");
+await app.enableShutdownHooks().listen(80);

@@ -110,7 +110,7 @@ export class AppHost<Result> implements WorldNode {
     const { name, index, main, env } = this.definition;
     const [process, messaging] = [this.process, this.messaging!];
     if (env !== undefined || typeof main === "string")
-      process.env = { ...outside(() => globalThis.process.env), ...env };
+      process.env = outside(() => ({ ...globalThis.process.env, ...env }));
     const run = async (): Promise<void> => {
       const self = messaging.self(index, (handler) => serve(process, handler));
       // The cast is safe because a host with an entry file has no result.

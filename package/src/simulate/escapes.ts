@@ -22,7 +22,7 @@ const ADVICE = {
   TLS: "Simulated sockets carry plain TCP. Let the test configure an http:// or ws:// address, or switch the client's TLS off.",
   "HTTP/2": "Let the test configure HTTP/1.1, or pass your code a fake of the client.",
   "an old connection":
-    "It was opened before this host started, probably by a pool in a shared module. Create the pool inside the host's function, or start the host from its entry file.",
+    "It was opened before this host started, and kept in something that hosts share. If a pool is kept on globalThis, keep it in a module's variable instead. If a package keeps it, name that package in ownPackages. Both need a host with an entry file; a host with a function must create its pool inside that function.",
   "a file":
     "Hosts may read files, but not change or watch them. Log to standard output, and keep data in PostgreSQL or in the test's variables.",
   "a child process": "Run that code on a simulated host instead.",

@@ -53,8 +53,8 @@ export class SimulationFailure extends Error {
 }
 
 const ID_ADVICE =
-  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it. Nor does the seed decide which of several statements that wait for one row gets it first.";
-const STATE_ADVICE = `Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
+const STATE_ADVICE = `If the test uses PostgreSQL, the server may have given a contended row to another statement, which is no fault of the test. Otherwise, some state outlives a run, such as a counter or a cache in a shared module or on globalThis. Create it inside the test's function or in the modules of an entry file, or name its package in ownPackages. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
 
 type Replay = "same" | "similar" | "different" | "spoiled";
 

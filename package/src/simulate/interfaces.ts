@@ -57,7 +57,8 @@ export interface HostOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
    * For a host with an entry file: the packages that each start loads anew, like the application's own modules. Name
-   * those that keep global state, such as `prom-client`. All other packages are shared.
+   * those that keep global state, such as `prom-client`. Other packages are shared, as the guide says under "What a host
+   * owns". A name that is not installed causes a `TypeError`.
    */
   readonly ownPackages?: readonly string[] | undefined;
   /**

@@ -3,8 +3,10 @@ import fs from "node:fs";
 import Module, { createRequire } from "node:module";
 import os from "node:os";
 import path from "node:path";
+import { env } from "node:process";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 
 import { simulate } from "../entries/testing.ts";
 import { type Body, failureOf } from "./failure.fixture.ts";
@@ -174,9 +176,103 @@ test("an entry file that cannot run says why", async (t) => {
     [project(t, { "main.js": "process.on('uncaughtException', () => {}); boom" }), /uncaughtException is ignored/],
     ["no-such.js", /there is no entry file/],
     [project(t, { "main.js": "throw new Error('boom')" }), /on the host "a".*\n.*boom/],
-    [project(t, { "main.cjs": "require('./a.mjs')", "a.mjs": "" }), /a.mjs is an ES module/],
+    [
+      project(t, { "main.cjs": "require('./a.js')", "a.js": "export {}" }),
+      HAS_HOOKS ? /"type": "module"/ : /Upgrade Node/,
+    ],
     [project(t, { "main.mjs": "await 1; throw new Error('boom')" }), HAS_HOOKS ? /boom[^]*\nRepeat it/ : /Node 22.15/],
   ];
   for (const [main, reason] of cases)
     assert.match((await failureOf(CALM, ({ host }) => host("a", main).done)).message, reason);
+});
+
+test("a name in ownPackages that is not installed is refused", async (t) => {
+  const main = project(t, { "main.js": "" });
+  const { message } = await failureOf(CALM, ({ hosts }) => hosts(1, main, { ownPackages: ["mistyped"] }));
+  assert.match(message, /"mistyped", which is not installed/);
+});
+
+test("a host reads, changes and replaces only its own environment, also through a named import", () =>
+  simulate(CALM, async ({ host }) => {
+    const work = async ({ name }: { name: string }): Promise<void> => {
+      env["ADDED"] = name;
+      delete env["PATH"];
+      await sleep(100);
+      assert.deepEqual([env["WHO"], { ...env }["ADDED"], "PATH" in env], [name, name, false]);
+      assert.ok(inspect(env).includes(`WHO: '${name}'`));
+      const saved = process.env;
+      process.env = { WHO: name + name };
+      await sleep(100);
+      assert.equal(process.env["WHO"], name + name);
+      process.env = saved;
+      assert.equal(process.env["WHO"], name);
+      process.env = {};
+    };
+    await Promise.all(["a", "b"].map((WHO) => host(WHO, work, { env: { WHO } }).done));
+    assert.deepEqual([process.env["ADDED"], "PATH" in process.env], [undefined, true]);
+  }));
+
+for (const [file, header] of Object.entries({
+  "main.cjs": 'const { env, argv, pid } = process, { hostname } = require("os"), saved = require("saved");',
+  "main.mjs": 'import { env, argv, pid } from "process"; import { hostname } from "os"; import saved from "saved";',
+})) {
+  test(`${file} and its packages can save parts of process`, { skip: file === "main.mjs" && !HAS_HOOKS }, async (t) => {
+    const main = project(t, {
+      [file]: `${header} process.argv.push(hostname());
+        const answer = () => [env.WHO, saved.env.WHO, argv.slice(2), saved.argv[2], pid === process.pid].join();
+        ${HTTP}.createServer((_, response) => response.end(answer())).listen(80);`,
+      "node_modules/saved/index.js": "const { env, argv } = process; module.exports = { env, argv };",
+    });
+    // In the second simulation, the package still holds what it has saved during the first.
+    for (const names of ["ab", "cd"]) {
+      await simulate(CALM, async ({ host }) => {
+        for (const WHO of names) host(WHO, main, { env: { WHO } });
+        for (const name of names) assert.equal(await ask(name), `${name},${name},${name},${name},true`);
+      });
+    }
+  });
+}
+
+test("each start has its own copy of an ES module that it requires", { skip: !HAS_HOOKS }, async (t) => {
+  const main = project(t, {
+    "main.cjs": `const own = require("./own.mjs");
+      require("assert").ok(own.__esModule && own === require("./own.mjs"));
+      const answer = async () => [own.default(), (await import("./own.mjs")).default(), own.count, require("named").next()];
+      ${HTTP}.createServer(async (_, response) => response.end((await answer()).join())).listen(80);`,
+    "own.mjs": "export let count = 0; export default () => ++count;",
+    "node_modules/named/package.json": '{ "type": "module", "exports": "./lib/index.js" }',
+    "node_modules/named/lib/index.js": 'export { default as next } from "./counter.cjs";',
+    "node_modules/named/lib/counter.cjs": COUNTER,
+  });
+  await simulate(CALM, async ({ hosts }) => {
+    await hosts(2, main, { ownPackages: ["named"] });
+    assert.deepEqual([await ask("host1"), await ask("host2"), await ask("host1")], ["1,2,2,1", "1,2,2,1", "3,4,4,2"]);
+  });
+});
+
+test("the advice for a connection that is kept on globalThis names that cause", async (t) => {
+  t.after(() => Reflect.deleteProperty(globalThis, "keptSocket"));
+  const main = project(t, {
+    "main.js": '(globalThis.keptSocket ??= require("net").connect(80, "test")).write("GET");',
+  });
+  const { message } = await failureOf(CALM, async ({ host, serve }) => {
+    serve(() => new Response());
+    await sleep(1000, host("a", main));
+  });
+  assert.match(message, /an old connection.*globalThis/);
+});
+
+test("a program that has exited stays down if the test then restarts and crashes its host", async (t) => {
+  const main = project(t, { "main.js": 'fetch("http://test").catch(() => process.exit(1));' });
+  await simulate(CALM, async ({ host, serve, network }) => {
+    let starts = 0;
+    serve(() => sleep(60_000, Response.json(++starts)));
+    const job = host("job", main);
+    await sleep(300);
+    network.reset("job", "test");
+    await sleep(100).then(job.restart);
+    await sleep(300).then(job.crash);
+    await sleep(5000);
+    assert.equal(starts, 2);
+  });
 });

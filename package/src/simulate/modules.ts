@@ -13,18 +13,22 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { types } from "node:util";
 
 import { type AppProcess, currentProcess } from "./app-process.ts";
+import { type Hooks, isEsModule, registerHooks, requireThroughImport } from "./module-hooks.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
 type Entries = readonly (readonly [file: string, module: NodeJS.Module | undefined])[];
-type Resolve = (specifier: string, context: { readonly conditions: Iterable<string> }) => { readonly url: string };
-type Hooks = { resolve: (...args: [...Parameters<Resolve>, next: Resolve]) => ReturnType<Resolve> };
 
-/** Node has had this function since version 22.15. */
-const { registerHooks } = Module as { registerHooks?: (hooks: Hooks) => { deregister(): void } };
 const { cache } = createRequire(import.meta.url);
 /** Quorate is always shared, also if it is linked from a folder outside of `node_modules`. */
 const QUORATE = path.dirname(fileURLToPath(import.meta.url)) + path.sep;
+/** Matches what we add to the URL of a process's own ES module. */
+const START = /[?&]start=\d+/g;
 const ON_LINKED = "quorate.onLinked";
+/**
+ * NestJS's adapter for TypeORM keeps a static list of all entities. If it were shared, `autoLoadEntities` would give
+ * each start the classes of all earlier starts. The adapter is an ES module, so only Node's hooks can load it anew.
+ */
+const ALWAYS_OWN = registerHooks === undefined ? [] : ["@nestjs/typeorm"];
 
 const copies = new WeakMap<AppProcess, OwnModules>();
 /** The entry files that have turned out to be CommonJS. We `require` those, because Node never frees what it has imported. */
@@ -36,6 +40,7 @@ let hooks: { deregister(): void } | undefined;
 /** One process's copy of the application. */
 export class OwnModules {
   readonly file: string;
+  readonly argv: string[];
   /** The CommonJS modules, while they are not in `require.cache`. */
   entries: Entries = [];
   onLinked: () => void = () => {};
@@ -43,7 +48,8 @@ export class OwnModules {
 
   constructor(file: string, ownPackages: readonly string[]) {
     this.file = file;
-    this.packages = ownPackages.map((name) => path.join("node_modules", name, path.sep));
+    this.argv = [process.execPath, file];
+    this.packages = [...ALWAYS_OWN, ...ownPackages].map((name) => path.join("node_modules", name, path.sep));
   }
 
   includes(file: string): boolean {
@@ -74,9 +80,9 @@ export class OwnModules {
 
 /**
  * Returns the real path of an entry file.
- * @throws TypeError if the file does not exist, or if the test runs under Jest.
+ * @throws TypeError if the file or one of `ownPackages` does not exist, or if the test runs under Jest.
  */
-export function entryFile(entry: string | URL): string {
+export function entryFile(entry: string | URL, ownPackages: readonly string[] = []): string {
   if (globalThis !== mainGlobal) {
     throw new TypeError(
       'Jest loads modules by itself, so start the host with a function: () => jest.isolateModules(() => require("./server"))',
@@ -85,28 +91,42 @@ export function entryFile(entry: string | URL): string {
   const file = String(entry).startsWith("file:") ? fileURLToPath(String(entry)) : path.resolve(String(entry));
   if (fs.statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
     throw new TypeError(`there is no entry file ${file}`);
-  return fs.realpathSync(file);
+  const realFile = fs.realpathSync(file);
+  for (const name of ownPackages) {
+    const folders = createRequire(realFile).resolve.paths(name) ?? [];
+    if (folders.some((folder) => fs.existsSync(path.join(folder, name)))) continue;
+    throw new TypeError(
+      `ownPackages names "${name}", which is not installed for ${file}. Check the spelling. If only another package depends on it, add it to your devDependencies.`,
+    );
+  }
+  return realFile;
 }
 
 export function patchModules(patches: Patches): void {
   patches.set(mainGlobal, Symbol.for(ON_LINKED), () => currentCopy()?.onLinked());
-  // With these two, an entry file checks whether it is the main program. Node takes `require.main` from the second.
-  patches.divertValue(process, "argv", (host) => copies.get(host) && [process.execPath, copies.get(host)!.file]);
+  // Many entry files start their server only if `process.argv[1]` or `require.main` says that they are the main program.
+  // Node takes `require.main` from `process.mainModule`.
+  patches.divertObject(process, "argv", (host) => copies.get(host)?.argv);
   patches.divertValue(process, "mainModule", (host) => cache[copies.get(host)?.file ?? ""]);
   const original = Reflect.get(Module.prototype, "require");
   patches.set(Module.prototype, "require", function (this: NodeJS.Module, name: string): unknown {
     if (isBuiltin(name)) return original.call(this, name);
     const copy = currentCopy();
     activate(copy);
+    const file = copy && resolvedFile(this, name);
+    if (file === undefined || copy?.includes(file) !== true) return original.call(this, name);
+    if (hooks !== undefined && isEsModule(file))
+      return requireThroughImport(file, currentProcess()!.id, (wrapper) => original.call(this, wrapper));
     try {
       const exported: unknown = original.call(this, name);
       if (!types.isModuleNamespaceObject(exported)) return exported;
-      if (copy?.includes(createRequire(this.filename).resolve(name)) !== true) return exported;
     } catch (error) {
-      if (name !== copy?.file || (error as NodeJS.ErrnoException).code !== "ERR_REQUIRE_ASYNC_MODULE") throw error;
+      if (name !== copy.file || (error as NodeJS.ErrnoException).code !== "ERR_REQUIRE_ASYNC_MODULE") throw error;
     }
     throw new TypeError(
-      `${name} is an ES module, which can be loaded anew only by import, on Node 22.15 or newer. Otherwise, start the host with a function that creates the application.`,
+      hooks === undefined
+        ? `${name} is an ES module, which only Node 22.15 or newer can load anew. Upgrade Node, or start the host with a function that creates the application.`
+        : `${name} is an ES module, which require can load anew only from a .mjs file, or from a .js file with "type": "module" in its package.json. Otherwise, load it with import.`,
     );
   });
   patches.onRestore(() => {
@@ -116,6 +136,16 @@ export function patchModules(patches: Patches): void {
   });
 }
 
+/** Returns the file that `require(name)` would load in the module `parent`, or `undefined` if there is none. */
+function resolvedFile(parent: NodeJS.Module, name: string): string | undefined {
+  try {
+    return createRequire(parent.filename).resolve(name);
+  } catch {
+    // The caller goes on to Node's own `require`, which reports the missing module in the way that programs expect.
+    return undefined;
+  }
+}
+
 function currentCopy(): OwnModules | undefined {
   const process = currentProcess();
   return process && copies.get(process);
@@ -123,13 +153,19 @@ function currentCopy(): OwnModules | undefined {
 
 /** Removes our additions from the URLs in a stack trace, so that the traces of two runs can be compared. */
 export function withoutStarts(text: string): string {
-  return text.replaceAll(/[?&]start=\d+/g, "");
+  return text.replaceAll(START, "");
 }
 
 const resolve: Hooks["resolve"] = (specifier, context, next) => {
   const resolved = next(specifier, context);
-  if (!resolved.url.startsWith("file:") || ![...context.conditions].includes("import")) return resolved;
+  if (![...context.conditions].includes("import")) return resolved;
   const copy = currentCopy();
+  if (copy !== undefined && resolved.url === "node:process" && context.parentURL?.match(START)) {
+    // A built-in module exports one value to all importers, so `import { pid }` needs a module for this process.
+    const source = `export * from "node:process"; export { default } from "node:process"; export const pid = ${process.pid};`;
+    return { url: inline(source) };
+  }
+  if (!resolved.url.startsWith("file:")) return resolved;
   // The imported file may be CommonJS.
   activate(copy);
   if (copy?.includes(fileURLToPath(resolved.url)) !== true) return resolved;

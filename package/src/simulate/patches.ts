@@ -1,5 +1,6 @@
 /** Replaces functions of the runtime while a simulation runs, and puts the originals back afterwards. */
 
+import { inspect } from "node:util";
 import vm from "node:vm";
 
 import { type AppProcess, currentProcess } from "./app-process.ts";
@@ -40,6 +41,36 @@ export class Patches {
       return (process && simulated(process)) ?? real;
     };
     this.define(owner, name, { get, set: (value) => (real = value) });
+  }
+
+  /**
+   * Changes an object such as `process.env` for code on those simulated hosts for which `simulated` returns their own.
+   * A getter is not enough, because `import { env }` and `const { env } = process` read the property only once. So the
+   * property holds one proxy for all hosts, which looks up the running host at each access.
+   */
+  divertObject(owner: object, name: string, simulated: (process: AppProcess) => object | undefined): void {
+    const real = Reflect.get(owner, name) as object;
+    const current = (): object => {
+      const process = currentProcess();
+      return (process && simulated(process)) ?? real;
+    };
+    // `Array.isArray` and `console.log` bypass a proxy's traps, and look at its target.
+    const target = Object.assign(Array.isArray(real) ? [] : {}, { [inspect.custom]: current });
+    const proxy = new Proxy(target, {
+      get: (_, key): unknown => Reflect.get(current(), key),
+      set: (_, key, value) => Reflect.set(current(), key, value),
+      has: (_, key) => Reflect.has(current(), key),
+      deleteProperty: (_, key) => Reflect.deleteProperty(current(), key),
+      defineProperty: (_, key, descriptor) => Reflect.defineProperty(current(), key, descriptor),
+      getOwnPropertyDescriptor: (_, key) => Reflect.getOwnPropertyDescriptor(current(), key),
+      ownKeys: () => Reflect.ownKeys(current()),
+    });
+    // After `process.env = {…}`, only the host that has assigned the new object sees it.
+    const assigned = new WeakMap<object, unknown>();
+    this.define(owner, name, {
+      get: () => assigned.get(current()) ?? proxy,
+      set: (value) => assigned.set(current(), value),
+    });
   }
 
   set(owner: object, name: string | symbol, value: unknown): void {

@@ -102,3 +102,9 @@ test("a report without shrinking says so, and lists no slow I/O if nobody has ca
   assert.match(messages.join(), /shrinking did not finish/);
   assert.doesNotMatch(messages.join(), /that matter|calls of io/);
 });
+
+test("the printed seed repeats a failure of the first seed that needs what the second has cached", async () => {
+  let isCached = false;
+  const body: Body = ({ seed }) => assert.ok(!((isCached ||= seed === 2) && seed === 1));
+  assert.equal((await withSeed(1, () => failureOf({}, body))).seed, 1);
+});

@@ -108,6 +108,8 @@ export class Search {
     if (one.schedule !== other.schedule) [one, other] = [other, await run()];
     const warning = repetitionWarning(one, other);
     const kind = one.schedule === other.schedule ? "values" : "timing";
+    // PostgreSQL's timestamps and generated ids differ in every run, and the user can do nothing about that.
+    if (kind === "values" && this.scenario.database !== undefined) return;
     if (warning === undefined || this.warned.has(kind)) return;
     this.warned.add(kind);
     process.emitWarning(warning, "SimulationWarning");
@@ -120,8 +122,10 @@ export class Search {
     const isSame = (outcome: Outcome): boolean => signatureOf(outcome) === signatureOf(failed);
     const repeated = await this.runSeed(seed, "timeline");
     if (!isSame(repeated)) return void (this.unrepeated ??= failed);
-    if (passed !== undefined && passed !== seed && isSame(await this.runSeed(passed, "nothing")))
-      throw failureOf(failed, "spoiled");
+    // If a seed that has passed now fails too, a run has left state behind. With a real database that does not follow,
+    // because the server may give a contended row to another statement this time.
+    const mustPass = scenario.database === undefined && passed !== undefined && passed !== seed;
+    if (mustPass && isSame(await this.runSeed(passed, "nothing"))) throw failureOf(failed, "spoiled");
     const { faults, isComplete } = await shrink(scenario, repeated);
     const shrunk = await runOnce(scenario, seed, "trace", faults);
     if (!isSame(shrunk)) throw failureOf(repeated, "different");

@@ -136,7 +136,7 @@ test("a connection that outlives its run is reported with advice", async () => {
     (shared ??= await connected("echo")).write("a");
     await sleep(100);
   });
-  assert.match(message, /through an old connection.*Create the pool inside/);
+  assert.match(message, /through an old connection.*create its pool inside/);
 });
 
 test("a response has its host's date, and a real server afterwards has the real one", async (t) => {
@@ -181,3 +181,14 @@ for (const [name, Client] of Object.entries({ ws: WebSocket, Node: NodeWebSocket
     assert.match(message, /boom[^]*test +sends to chat: hello\n[^]*test +receives from chat: hi\n/);
   });
 }
+
+test("a writer that waits for room gets a reset when its peer crashes", () =>
+  simulate(CALM, async ({ host }) => {
+    const server = host("server", () => net.createServer((socket) => socket.pause()).listen(7));
+    const socket = await connected("server");
+    for (let i = 0; i < 4; i++) socket.write(Buffer.alloc(1 << 20));
+    await sleep(1000);
+    assert.ok(socket.writableLength > 0);
+    server.crash();
+    await assert.rejects(once(socket, "close"), { code: "ECONNRESET" });
+  }));

@@ -53,7 +53,7 @@ const latest = new WeakMap<WorldNode, Tcp>();
 
 /** The ports and connections of one process. */
 export class Tcp {
-  /** The connections of which either end is open. The one that this process used last comes last. */
+  /** The connections of which either end is open. They are ordered by this process's latest write to each, oldest first. */
   readonly ends: Set<End> = new Set();
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();

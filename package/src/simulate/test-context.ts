@@ -76,7 +76,14 @@ export function createContext(
     checkHostOptions(options, isFile);
     const { reliable: isReliable = false, ...rest } = options;
     return outside(
-      () => new AppHost(world, { ...rest, name, index, isReliable, main: isFile ? entryFile(main) : main }).handle,
+      () =>
+        new AppHost(world, {
+          ...rest,
+          name,
+          index,
+          isReliable,
+          main: isFile ? entryFile(main, rest.ownPackages) : main,
+        }).handle,
     );
   }
   const { name: _name, index: _index, ...messaging } = self;

@@ -1,4 +1,4 @@
-/** Gives each simulated host its own view of Node's `process`. */
+/** Gives each simulated host the parts of Node's `process` that the guide lists under "What a host owns". */
 
 import fs from "node:fs";
 import os from "node:os";
@@ -14,7 +14,7 @@ export function patchProcess(patches: Patches): void {
   patches.divert(os, "hostname", ({ name }) => name);
   for (const each of new Set([process, mainGlobal.process])) {
     patches.divertValue(each, "pid", ({ pid }) => pid);
-    patches.divertValue(each, "env", ({ env }) => env);
+    patches.divertObject(each, "env", ({ env }) => env);
     for (const name of ["on", "addListener", "prependListener"])
       patches.divert(each, name, (host, [event], original) => {
         if (event === "uncaughtException" || event === "unhandledRejection")

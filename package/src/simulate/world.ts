@@ -267,7 +267,8 @@ export class World {
       };
       const resume = (): void => {
         isWaiting = false;
-        // A wait wastes the rest of its batch, and a run that has waited will probably soon wait again.
+        // While the run waits for real I/O, the immediates that are already queued fire without doing any work. A run that
+        // has waited will probably soon wait again, so we go back to queueing few of them.
         batch = 1;
         refill();
       };

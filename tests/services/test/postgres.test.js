@@ -251,3 +251,17 @@ test("a wrong address or setup gets a clear error", async () => {
   await rejects({ url: "postgres://127.0.0.1:1/a" }, /cannot create a database on PostgreSQL at 127.0.0.1:1/);
   await rejects({ url, setup: "CREATE TABEL a" }, /syntax error/);
 });
+
+test("values that the server generates cause no warning", async (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  await run(async () => (await connect()).query("SELECT now(), gen_random_uuid()"));
+  assert.equal(mock.callCount(), 0);
+});
+
+test("a seed that passes once and fails later, as with a hot row, is not blamed on the test's state", async () => {
+  let runs = 0;
+  await assert.rejects(
+    run(() => assert.ok(++runs === 1, "boom")),
+    ({ message }) => message.includes("boom") && !message.includes("left something behind"),
+  );
+});

@@ -26,3 +26,12 @@ for (const [flaw, report] of Object.entries({
 })) {
   test(`the bug "${flaw}" is found`, () => assert.rejects(run(100, "pg", flaw), report));
 }
+
+test("each start of nest in CommonJS has only its own entities", () =>
+  simulate({ seeds: 2, faults: [], postgres: database }, async ({ hosts, postgres }) => {
+    // The guide recommends this line for long searches.
+    delete globalThis.typeormMetadataArgsStorage;
+    await hosts(2, new URL("../nest-entities.cjs", import.meta.url), { env: { DATABASE_URL: postgres.url } });
+    for (const name of ["host1", "host2"]) assert.equal((await fetch(`http://${name}`)).status, 404);
+    assert.equal(globalThis.typeormMetadataArgsStorage.tables.length, 2);
+  }));

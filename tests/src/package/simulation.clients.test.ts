@@ -65,6 +65,10 @@ for (const [version, node] of [
   test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
     await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
   });
+  // The quick tests may run on a Node that is too old to load ES modules anew, and then skip those cases.
+  test(`each host has its own ES modules on ${version}`, async () => {
+    await installed.succeeds(`${ENV} ${node} --test ${path.join(ROOT, "package/dist/simulate/modules.test.js")}`);
+  });
   test(`tsx compiles an entry file that is not in its cache on ${version}`, async () => {
     // The test itself is JavaScript, so that tsx first starts its compiler's thread on a simulated host.
     installed.write(
