@@ -8,10 +8,9 @@ import { Refusal } from "quorate/consensus";
 
 export type Statement = { name: string; args: unknown[] };
 
-// Position 0 means that the machine is empty, so a database that already has rows begins at 1.
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
-  CREATE TABLE IF NOT EXISTS _replica AS SELECT EXISTS (SELECT * FROM seats) AS position, 0 AS digest`;
+  CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`;
 
 // Every member runs each statement itself, so its effect must depend only on its arguments and on the tables.
 // Each inner list is one release. Put new statements into a new list, and never change those that are deployed.
@@ -41,9 +40,10 @@ export class SqliteMachine {
       ${SCHEMA}`);
   }
 
-  // After a restart, the replica continues with the command after this one.
+  // After a restart, the replica continues with the command after this one. Position 0 means that the machine is empty,
+  // so rows from before the first command count as position 1.
   position() {
-    return Number(this.db.prepare("SELECT position FROM _replica").pluck().get());
+    return Number(this.db.prepare("SELECT max(position, EXISTS (SELECT * FROM seats)) FROM _replica").pluck().get());
   }
 
   // Members compare this checksum of all rows that were written, and so notice if one of them computes something else.

@@ -114,7 +114,8 @@ test("a machine at position 0 restores its own checkpoint, and only another memb
   const founder = new Applier(new Journal(), memorySpool);
   founder.machine.lines.push("initial");
   for (const isOwn of [true, false]) {
-    const receiver = new Applier<Journal>(new StoredJournal([]), memorySpool);
+    const receiver = new Applier<Journal>(Object.assign(new Journal(), { position: () => 0 }), memorySpool);
+    assert.equal(receiver.wantsCheckpoint, true, "a machine without a checkpoint may hold data that is in no log");
     const snapshot = founder.snapshot();
     await Promise.all([snapshot.ready, receiver.drained()]);
     transfer(snapshot, receiver, isOwn);

@@ -48,8 +48,11 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   /** Position of the last command that the replica has handed over, and the version of `apply` for it. */
   committed = 0;
   private committedVersion = 1;
-  /** Another member's snapshot is followed by a checkpoint, so that a restart need not restore that snapshot again. */
-  wantsCheckpoint = false;
+  /**
+   * A stored state gets a checkpoint at its first start, because its machine may report position 0 although it holds data that
+   * is in no log. Another member's snapshot is followed by a checkpoint too, so that a restart need not restore it again.
+   */
+  wantsCheckpoint: boolean;
   snapshotBytes = 0;
   isTakingSnapshot = false;
 
@@ -72,6 +75,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.codec = machine.codec ?? jsonCommands;
     this.version = machine.version ?? 1;
     this.spools = new Spools(newSpool);
+    this.wantsCheckpoint = this.isStored;
     if (this.isStored) this.jobs.add({ type: "task", run: () => this.readPosition() });
   }
 
@@ -136,7 +140,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    */
   receive(isOwn: boolean = false): SnapshotSink {
     return new IncomingSnapshot(isOwn, ({ position, commands }) => {
-      // A machine at position 0 is empty, whereas a first state at position 0 may hold data.
+      // A checkpoint at position 0 may hold data, which a machine at position 0 may have lost.
       const isContained = isOwn && this.storedPosition > 0 && position + commands <= this.storedPosition;
       return isContained ? undefined : this.spools.open();
     });
@@ -294,6 +298,14 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     const commands = Array.from({ length }, () => decode(commandCodec, reader.next()!));
     await this.untyped.restore(this.chunksOf(reader), position);
     spool.close();
+    // A backup that another program has exported may contain a position of its own. After a restart, the member would skip all
+    // commands up to that position.
+    const reported = await positionOf(this.machine);
+    if (reported > position) {
+      throw new Error(
+        `position() returned ${reported} after restoring a state at position ${position}: let restore() store the position in its second argument`,
+      );
+    }
     this.position = position;
     this.listener?.onRestored(position);
     for (const { version, bytes } of commands) {

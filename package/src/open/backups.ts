@@ -2,7 +2,7 @@
 
 import { type CallOptions, LONGEST_TIMER_MS, pause, QuorateError } from "@quorate/calls";
 import type { VersionedCommand } from "@quorate/consensus";
-import type { Charter } from "@quorate/consensus/admission";
+import type { Standing } from "@quorate/consensus/admission";
 import { type Group, publicError } from "@quorate/host/portable";
 import { encode } from "@quorate/kernel";
 
@@ -21,7 +21,7 @@ export interface BackupParts {
   readonly group: Group<number>;
   readonly applier: Applier;
   readonly requests: Requests;
-  readonly charter: Charter | undefined;
+  readonly standing: Standing | undefined;
 }
 
 /** Divides the options of a call among its steps. */
@@ -63,11 +63,12 @@ export async function storeSnapshot({ group, requests }: BackupParts, options: C
 
 /** Takes a snapshot, and resolves to the stream of a backup with it. */
 export async function openBackup(
-  { group, applier, requests, charter }: BackupParts,
+  { group, applier, requests, standing }: BackupParts,
   options: CallOptions,
   isSurvivor: boolean,
 ): Promise<AsyncIterable<Uint8Array>> {
   const steps = new Steps(options);
+  const { charter, verdict } = standing ?? {};
   const { snapshot, unconfirmed } = await requests.call<{
     readonly snapshot: OutgoingSnapshot;
     readonly unconfirmed: readonly VersionedCommand[];
@@ -75,9 +76,12 @@ export async function openBackup(
     if (isSurvivor && (group.hasNoState || group.members.length === 0)) {
       return call.reject(new QuorateError("refused", "this member has no state of a cluster: use another"));
     }
-    requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", () => {
+    const take = (): void => {
       call.resolve({ snapshot: applier.snapshot(), unconfirmed: isSurvivor ? group.unconfirmedCommands() : [] });
-    });
+    };
+    // A retired member's group does not run, so it answers no read. Its backup is the way back from a recovery by mistake.
+    if (isSurvivor && verdict?.type === "retired" && group.fault === "") take();
+    else requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", take);
   });
   try {
     await requests.call(steps.long, (call) => void snapshot.ready.then(() => call.resolve(0)));
@@ -112,6 +116,7 @@ export async function openBackup(
 /**
  * Returns a backup of a machine that no replica is running, as a stream of bytes. Use it to found a cluster on data that you
  * already have, with the `restoreFrom` option of `open`. Read the stream once, and do not change the machine meanwhile.
+ * The backup has the machine's position, but at least 1, and the new cluster's first command gets the next position.
  *
  * @throws TypeError, when the stream is read, if the machine lacks a method. The machine's own errors are passed on.
  * @example
@@ -119,7 +124,9 @@ export async function openBackup(
  */
 export async function* backupOf(machine: SomeMachine): AsyncIterable<Uint8Array> {
   checkMachine(machine);
-  const contents = { position: await positionOf(machine), version: machine.version ?? 1, commands: 0, replaces: [] };
+  // Position 0 means an empty machine, so existing data counts as position 1, also if its machine has no `position` method.
+  const position = Math.max(await positionOf(machine), 1);
+  const contents = { position, version: machine.version ?? 1, commands: 0, replaces: [] };
   yield* writeBackup(
     contents,
     packed(async () => checkedSnapshot(await machine.snapshot())),

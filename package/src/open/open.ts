@@ -80,7 +80,8 @@ const NOT_RESTORED =
 
 /**
  * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It resolves once
- * the member has read its own disk. It does not wait for the other members, but `execute` and `read` do.
+ * the member has read its own disk, and has read and checked the whole backup in `restoreFrom` if it needs that. It does not wait
+ * for the other members, but `execute` and `read` do.
  *
  * @throws TypeError or RangeError that names a wrong option.
  * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
@@ -139,7 +140,8 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     group,
     applier,
     timeoutMs,
-    charter: () => host.charter,
+    standing: () => host.standing,
+    admissionFault: () => host.admissionFaultOf(group.id),
     checkAddress: (name, address) => checkAddress(options, name, address),
     checkGrowth() {
       if (isAlone) throw publicError(new HostError({ code: "foundsAlone", node: options.name }));

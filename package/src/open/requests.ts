@@ -24,6 +24,7 @@ export class Requests {
   closedError: ((outcome: QuorateError["outcome"]) => QuorateError) | undefined;
   private readonly group: Group<number>;
   private readonly applier: Applier;
+  private readonly admissionFault: () => string;
   private held: { readonly call: Call; readonly bytes: number; readonly send: () => void }[] = [];
   private heldBytes = 0;
   /**
@@ -34,7 +35,8 @@ export class Requests {
   /** Whether this member is to become a voter, and is not one yet. */
   private isJoining = false;
 
-  constructor(name: string, group: Group<number>, applier: Applier, timeoutMs: number) {
+  constructor(name: string, group: Group<number>, applier: Applier, timeoutMs: number, admissionFault: () => string) {
+    this.admissionFault = admissionFault;
     this.group = group;
     this.applier = applier;
     this.timeoutMs = timeoutMs;
@@ -57,7 +59,8 @@ export class Requests {
   /** The reason why this member cannot serve calls, or undefined if it knows none. */
   get fault(): string | undefined {
     const { group } = this;
-    if (group.fault !== "") return group.fault;
+    const fault = this.admissionFault() || group.fault;
+    if (fault !== "") return fault;
     if (group.isDiskStalled) return DISK_HANGS;
     if (group.isMachineStalled) return "the state machine of this member has made no progress for several seconds";
     return this.isJoining ? "this member is still catching up, and does not vote yet" : undefined;
@@ -148,7 +151,8 @@ export class Requests {
     if (reason === "overloaded") return call.reject(overloaded());
     // Wait for a microtask, because a failing host first rejects all requests and only then reports the cause.
     queueMicrotask(() => {
-      const error = new QuorateError("unavailable", `this member cannot serve the call (${reason})`, outcome);
+      const text = this.admissionFault() || `this member cannot serve the call (${reason})`;
+      const error = new QuorateError("unavailable", text, outcome);
       call.reject(this.closedError?.(outcome) ?? error);
     });
   }

@@ -112,6 +112,7 @@ for (const mistake of ["no backup", "another backup", "another version", "anothe
     for (const member of [a, c])
       await assert.rejects(execute(member, "early"), { code: "unavailable", outcome: "never" });
     assert.match(a.logged.join(), /c was restored from another backup|c would found a cluster with other/);
+    if (mistake === "another version") assert.match(a.logged.join(), /same `protocol` and `machine.version`/);
     assert.deepEqual([a.restores, c.restores], [0, 0]);
     Object.assign(c, { version: 1, settings: a.settings }).start();
     for (const member of members) assert.deepEqual(await member.lines(), ["x"]);
@@ -133,17 +134,56 @@ scenario("the first command after an old backup has the version of the founders'
   assert.deepEqual(await a.lines(), ["x/1", "y/3"]);
 });
 
-scenario("a healthy cluster goes on if a wiped member is started with its latest backup", async (context) => {
-  const [a, , c] = await started(membersOf(context, "abc"));
-  const backup = await a.run((replica) => bytesOf(replica.backup()));
-  c.wipe();
-  startWith(c, backup);
-  await eventually(() => c.logged.join().includes("needs no backup"));
-  await sleep(3000);
-  await execute(a, "x");
-  startWith(c, undefined);
-  assert.deepEqual(await c.lines(), ["x/1"]);
-});
+for (const [survivor, cluster] of [
+  [false, "quorate"],
+  [true, "quorate"],
+  [true, "renamed"],
+] as const) {
+  const kind = survivor ? "a survivor's" : "an ordinary";
+  scenario(
+    `a healthy cluster goes on if a wiped member starts as "${cluster}" with ${kind} backup`,
+    async (context) => {
+      const [a, , c] = await started(membersOf(context, "abc"));
+      const backup = await a.run((replica) => bytesOf(replica.backup({ survivor })));
+      c.wipe();
+      c.settings = { cluster };
+      startWith(c, backup);
+      await eventually(() => c.logged.join().includes(cluster === "quorate" ? "needs no backup" : "another name"));
+      await sleep(3000);
+      await execute(a, "x");
+      if (cluster === "renamed") c.wipe();
+      c.settings = {};
+      c.start();
+      assert.deepEqual(await c.lines(), ["x/1"]);
+      assert.match(c.logged.join(), /founds no cluster.*the `cluster` option/);
+    },
+  );
+}
+
+for (const protocol of ["raft", "paxos", "zab"] as const) {
+  scenario(`on ${protocol}, members that a drill has stopped stay stopped, and can be recovered`, async (context) => {
+    const [b, c, a] = await started(membersOf(context, "abc", { protocol }));
+    const early = await a.run((replica) => bytesOf(replica.backup({ survivor: true })));
+    a.wipe();
+    // This member's disk does not learn that the command is committed, so the backup must take it from the log.
+    Object.defineProperty(b.replica!["parts"].group["replica"]["commitMark"], "onIdle", { value() {} });
+    await execute(b, "after the backup");
+    a.members = {};
+    startWith(a, early);
+    await eventually(() => b.failure && c.failure);
+    a.stop();
+    b.ledger = { position: 0, lines: [], noise: 0 };
+    for (const member of [b, c]) member.start();
+    await assert.rejects(execute(b, "sold twice"), /has replaced the old one/);
+    await assert.rejects(
+      c.run((replica) => replica.read(() => 0, { stale: true })),
+      /has replaced the old one/,
+    );
+    const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
+    const [d] = await started(membersOf(context, "d", { restoreFrom: () => backup }));
+    assert.deepEqual(await d.lines(), ["after the backup/1"]);
+  });
+}
 
 for (const cluster of ["quorate", "renamed"]) {
   scenario(`two old disks that return to the recovered cluster "${cluster}" acknowledge nothing`, async (context) => {
@@ -159,8 +199,33 @@ for (const cluster of ["quorate", "renamed"]) {
     if (cluster === "renamed")
       for (const { failure } of lost) assert.match(failure!.message, /has replaced the old one/);
     assert.equal(a.failure, undefined);
+    a.stop();
+    for (const member of lost) member.start();
+    for (const member of lost) await assert.rejects(execute(member, "sold twice"), /has replaced the old one/);
   });
 }
+
+scenario("an old member that waits for its successor does not serve when that falls silent", async (context) => {
+  const members = await started(membersOf(context, "abc"));
+  const [a, b, c] = members;
+  const [oldB, oldC] = [b, c].map(({ blocks, ledger, settings }) => ({ blocks, ledger, settings }));
+  const backup = await a.run((replica) => bytesOf(replica.backup({ survivor: true })));
+  for (const member of members) Object.assign(member, { settings: { restoreFrom: () => backup } }).wipe();
+  await started(members);
+  for (const member of [b, c]) member.stop();
+  // The successor loses its leader, so it cannot take the old member back.
+  await sleep(3000);
+  Object.assign(b, oldB).start();
+  await eventually(() => b.logged.join().includes("has replaced the old one"));
+  a.stop();
+  Object.assign(c, oldC).start();
+  await assert.rejects(execute(c, "sold twice"));
+  await assert.rejects(
+    b.run((replica) => replica.read(() => 0, { stale: true })),
+    /has replaced the old one/,
+  );
+  assert.equal(b.failure, undefined);
+});
 
 scenario(
   "old members stop when they meet a successor that does not list them, two recoveries later",

@@ -263,6 +263,23 @@ scenario("a new cluster gets its founders' version although one of them has stop
   assert.deepEqual(await a.lines(), ["x/3"]);
 });
 
+scenario("the data with which a cluster was founded outlives each founder's disks", async (context) => {
+  const members = membersOf(context, "abc");
+  for (const member of members) member.ledger.lines.push("initial");
+  const [a, b, c] = await started(members);
+  await execute(a, "x");
+  await eventually(() => c.snapshots.length > 0);
+  b.wipe();
+  await started([b]);
+  a.ledger = structuredClone(a.machine!.state);
+  await started([a]);
+  assert.equal(a.restores, 0);
+  c.stop();
+  c.ledger = { position: 0, lines: [], noise: 0 };
+  c.start();
+  for (const member of [b, c]) assert.deepEqual(await member.lines(), ["initial", "x/1"]);
+});
+
 for (const position of [1, 1000]) {
   scenario(
     `position ${position} is not trusted beside an empty log, also after a crash in the restore`,
@@ -346,6 +363,7 @@ scenario("a new disk does not wait for the snapshot of a member whose machine ha
 scenario("a new disk gets a snapshot that takes longer than a minute to begin", async (context) => {
   const [a, b, c] = await started(membersOf(context, "abc"));
   await execute(a, "x");
+  await eventually(() => a.snapshots.length > 0 && b.snapshots.length > 0);
   a.snapshotMs = b.snapshotMs = 90_000;
   c.wipe();
   c.start();
@@ -356,14 +374,15 @@ scenario("members take turns with their snapshots", async (context) => {
   const members = membersOf(context, "abc", { checkpointBytes: 10_000 });
   for (const member of members) member.snapshotMs = 500;
   const [a] = await started(members);
-  await execute(a, "x".padEnd(11_000));
   await eventually(() => members.every(({ snapshots }) => snapshots.length === 1));
+  await execute(a, "x".padEnd(11_000));
+  await eventually(() => members.every(({ snapshots }) => snapshots.length === 2));
   await Promise.all(members.map((member) => member.run((replica) => replica.snapshot())));
   const times = members
     .flatMap(({ snapshots }) => snapshots)
     .toSorted(([one], [other]) => one - other)
     .flat();
-  assert.deepEqual([times.length, times], [12, times.toSorted((one, other) => one - other)]);
+  assert.deepEqual([times.length, times], [18, times.toSorted((one, other) => one - other)]);
 });
 
 scenario("a leader hands over if commands pile up during its snapshot", async (context) => {
@@ -401,10 +420,15 @@ scenario("the leader's status shows a member that lags", async (context) => {
 });
 
 for (const protocol of PROTOCOLS) {
-  scenario(`on ${protocol}, a member takes a snapshot before the first command`, async (context) => {
-    const [, , c] = await started(membersOf(context, "abc", { protocol }));
+  scenario(`on ${protocol}, the founders' data outlives a machine's disk before the first command`, async (context) => {
+    const members = membersOf(context, "abc", { protocol });
+    for (const member of members) member.ledger.lines.push("initial");
+    const [, , c] = await started(members);
     await c.run((replica) => replica.snapshot());
-    assert.equal(c.snapshots.length, 1);
+    c.stop();
+    c.ledger = { position: 0, lines: [], noise: 0 };
+    c.start();
+    assert.deepEqual(await c.lines(), ["initial"]);
   });
 
   scenario(`on ${protocol}, no old command can be replayed after a requested snapshot`, async (context) => {

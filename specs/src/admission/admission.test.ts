@@ -42,6 +42,7 @@ testPlantedBugs(admission, {
   "waits-for-learners": 33,
   "restored-cluster-yields": 23,
   "ignores-successor": 1,
+  "forgets-successor": 1,
   "resumes-without-voter": 2,
   "resumes-from-shortest-log": 20,
   "resumes-with-majority": 12,

@@ -198,6 +198,13 @@ class IgnoresSuccessor extends Admission {
   protected override yieldToSuccessor(): void {}
 }
 
+/** Planted bug: a restart makes a node forget that its cluster was replaced. */
+class ForgetsSuccessor extends Admission {
+  override recover(page: Page): void {
+    super.recover(page.ban?.type === "retired" ? { ...page, ban: undefined } : page);
+  }
+}
+
 class WaitsForLearners extends Admission {
   protected override haveVotersSameRosters(): boolean {
     const { learners } = this.membersOfNewGroup();
@@ -469,6 +476,13 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     "the members of a cluster that was replaced stop when they meet its successor (admission-A10)",
     ["liveness"],
     IgnoresSuccessor,
+    { disasters: 1 },
+  ),
+  planted(
+    "forgets-successor",
+    "a disk stores that its cluster was replaced (admission-A10)",
+    ["I11"],
+    ForgetsSuccessor,
     { disasters: 1 },
   ),
   planted(

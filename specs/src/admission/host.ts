@@ -225,7 +225,7 @@ export class Host {
     this.hardware.output({ type: "standing", standing });
     if (standing.verdict !== undefined) {
       this.running.clear();
-      this.isStopped = standing.verdict.type !== "outdated";
+      this.isStopped = standing.verdict.type !== "outdated" && standing.verdict.type !== "retired";
     }
     for (const admitted of standing.groups) {
       if (!this.running.has(admitted.group)) this.startGroup(admitted, standing.diskId);

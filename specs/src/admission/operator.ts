@@ -73,6 +73,8 @@ export class Operator {
   /** How many addresses lead to a copy now. */
   private detoursToCopies = 0;
   private names: number;
+  /** The volumes whose nodes were restarted after they had met their cluster's successor. */
+  private readonly supervised: WeakSet<Volume> = new WeakSet();
 
   constructor(run: RunView<MachineVocabulary, Machine>, truth: Truth, options: OperatorOptions) {
     this.disasters = new Disasters(run, truth, this, options.engine);
@@ -192,9 +194,14 @@ export class Operator {
   /** Does what a server and its supervisor do after a verdict: a volume that the cluster does not need is set aside. */
   onVerdict(site: Site, { verdict, hasServed, charter }: Standing): void {
     if (verdict?.type === "resumes") this.restart(site);
+    // A supervisor restarts a node that has stopped for its successor, before the operator gets round to emptying its volume.
+    if (verdict?.type === "recovered" && !this.supervised.has(site.volume)) {
+      this.supervised.add(site.volume);
+      return this.restart(site);
+    }
     // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty volume.
     const isGivenUp = this.truth.former.has(charter?.id ?? "") && this.isMember(site);
-    const hasStopped = verdict !== undefined && verdict.type !== "outdated";
+    const hasStopped = verdict !== undefined && verdict.type !== "outdated" && verdict.type !== "retired";
     const isUnneeded =
       verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed) || (isGivenUp && hasStopped);
     if (isUnneeded && !(site.isTwin && site.volume.isCopy)) this.empty(site, true);

@@ -39,6 +39,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
   { name: "admission-I9", sentence: "a disk with a first state belongs only to a cluster that began with that state" },
   { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
+  { name: "admission-I11", sentence: "a disk that has met its cluster's successor never runs a group again" },
   { name: "admission-detected-fork", sentence: "if a fork can be detected, the writes since the restore are kept" },
 ];
 
@@ -58,6 +59,7 @@ export const MARKS: readonly Mark[] = [
   { name: "restored", text: "a backup is restored on the members" },
   { name: "rejoined-successor", text: "a wiped founder rejoins a cluster that was restored, recovered or resumed" },
   { name: "recovered", text: "a node finds that a recovered cluster has replaced its own" },
+  { name: "retired", text: "a node of a replaced cluster stays up without serving" },
   { name: "resumes", text: "a cluster resumes after all volumes were rolled back" },
   { name: "otherState", text: "a restored disk meets a node with another first state" },
   { name: "outdated", text: "a disk finds that it is outdated" },
@@ -97,6 +99,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   /** The volume that has acted under each disk id. A key consists of the ids of the cluster and the disk. */
   private readonly holders: Map<string, Volume> = new Map();
   private readonly begun: WeakMap<Host, Map<number, Configuration>> = new WeakMap();
+  /** The volumes with data whose nodes have met their cluster's successor. */
+  private readonly retired: WeakSet<Volume> = new WeakSet();
   private nextDeedAt = 0;
   private nextWriteAt = 0;
   /** It exists once the faults have ended. */
@@ -212,6 +216,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     if (!site.isTwin) lateBoot?.onOutput(host, output);
     if (output.type === "standing" && host.volume === site.volume) {
       if (!site.isTwin && lateBoot === undefined) this.checkVerdict(site, output.standing);
+      this.checkRetirement(site.volume, output.standing);
       this.operator.onVerdict(site, output.standing);
     }
     const clusterId = host.standing!.charter?.id ?? "";
@@ -245,6 +250,14 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     const running = [...truth.committed].filter(([group]) => volume.page!.rosters.some((each) => each.group === group));
     const [group] = running.find(([, { configuration }]) => listedId(configuration, name) === diskId) ?? [];
     if (group !== undefined) this.fail("admission-I7", `${diskId} is set aside, but group ${group} still lists it`);
+  }
+
+  private checkRetirement(volume: Volume, { verdict, groups, diskId }: Standing): void {
+    const hasMet = verdict?.type === "retired" || verdict?.type === "recovered";
+    if (hasMet && volume.page!.isEntered) this.retired.add(volume);
+    if (this.retired.has(volume) && groups.length > 0) {
+      this.fail("admission-I11", `${diskId} runs a group, although it has met its cluster's successor`);
+    }
   }
 
   private checkResumption(heir: NodeId): void {

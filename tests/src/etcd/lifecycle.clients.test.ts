@@ -343,8 +343,13 @@ test("a forced cluster does not run beside the old one", async (t) => {
     assert.match(machine.process!.stderr, /cluster of a, which has replaced the old one/);
   }
 
+  // The old members remember that they were replaced, so going back to their data takes another recovery.
   await a.kill();
   for (const machine of [b, c]) machine.start(listOf(a, b, c));
+  for (const machine of [b, c]) await until(() => machine.process!.stderr.includes("never serves its data again"));
+  await assert.rejects(b.etcdctl.do(["put", "sold", "twice"]));
+  for (const machine of [b, c]) await machine.kill();
+  b.start(listOf(a, b, c), FORCE);
   await b.hasData();
 });
 

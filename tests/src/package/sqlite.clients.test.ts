@@ -288,6 +288,19 @@ test("a snapshot has all rows, and is restored, while other connections are read
   );
 });
 
+test("rows that are loaded after the machine has created its tables count as position 1", async () => {
+  installed.write("machine.ts", filesOf(GUIDE).get("machine.ts")!);
+  installed.write(
+    "loaded.ts",
+    `import { SqliteMachine } from "./machine.ts";
+    const machine = new SqliteMachine("loaded.sqlite");
+    const empty = machine.position();
+    machine.db.exec("INSERT INTO seats VALUES ('1A', 'Ada')");
+    console.log(empty, machine.position());`,
+  );
+  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node loaded.ts`), "0 1\n");
+});
+
 test("the digest still shows a difference after a later command has written the same row everywhere", async () => {
   installed.write("machine.ts", filesOf(GUIDE).get("machine.ts")!);
   installed.write(

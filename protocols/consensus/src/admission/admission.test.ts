@@ -330,8 +330,9 @@ test("a disk is set aside for a successor only if that has a leader, and answers
   const successor = { charter: { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: ["cluster-1"] } } };
   const node = new TestNode(pageOf("n1"));
   node.hear(reportOf(N4, successor));
-  node.hear(reportOf("n2", { ...successor, hasLeader: false }));
   assert.equal(node.standing.verdict, undefined);
+  node.hear(reportOf("n2", { ...successor, hasLeader: false }));
+  assert.deepEqual(node.standing.verdict, { type: "retired", peer: "n2" });
   node.hear(reportOf("n2", successor));
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
 });

@@ -38,6 +38,7 @@ import {
 import { isSame } from "./same.ts";
 import { isOutdated, withPosition, withSighting } from "./sightings.ts";
 import { groupsToRun, isFirstDisk, waitOf } from "./standing.ts";
+import { replacedBy } from "./successors.ts";
 import type {
   AdmissionConfig,
   AdmissionMessage,
@@ -48,7 +49,6 @@ import type {
   GroupView,
   Knowledge,
   Objection,
-  Origin,
   Page,
   Report,
   Sighting,
@@ -183,8 +183,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     const peer = this.peers.all.find((each) => each.meets(message.echo));
     if (peer === undefined) return;
     peer.hearStranger(ctx, message.name);
-    const isReplaced = peer.isMember(ctx.now) && message.replaces.includes(this.page.charter?.id ?? "");
-    if (isReplaced) this.finding = { type: "recovered", peer: peer.name };
+    if (this.isSuccessor(peer.name, message.replaces, ctx.now)) this.retire(peer.name, false);
   }
 
   private onReport(ctx: Ctx, from: NodeId, report: Report): void {
@@ -195,7 +194,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     const isAnswer = report.answers !== "";
     const isStranger = report.to !== ctx.self || report.seed !== this.config.seed;
     if (isStranger && !isAnswer) {
-      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: this.origin.replaces };
+      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: replacedBy(this.page) };
       ctx.sendEagerly(from, { type: "stranger", ...answer });
     }
     if (report.seed !== this.config.seed || givenName(report.to) !== givenName(ctx.self)) return;
@@ -251,7 +250,7 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Joins a cluster that lists this node, if there is one (admission-A2). */
   private join(): void {
     const { name, view } = this.page;
-    const replaced = new Set(this.reports.flatMap(({ origin }) => origin.replaces));
+    const replaced = new Set(this.reports.flatMap(replacedBy));
     const hasRemoved = (offer: Report): boolean => hasLeft(configurationsOf(offer, this.groups), name);
     const offers = this.reports.filter((report) => {
       const { charter, abstains, contacts } = report;
@@ -359,16 +358,30 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
   protected yieldToSuccessor(ctx: Ctx): void {
     for (const report of this.reports) {
-      if (!this.isFromSuccessor(report, ctx.now)) continue;
+      if (!this.isSuccessor(report.name, replacedBy(report), ctx.now)) continue;
       const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
-      if (!isAwaited) this.finding = { type: "recovered", peer: report.name };
+      this.retire(report.name, isAwaited);
       // The successor awaits this member's next disk. Keep the data until it has a leader to enter that, and really reaches this node.
-      else if (report.hasLeader && report.answers === "" && this.page.isEntered) this.finding = { type: "replaced" };
+      const canEnter = isAwaited && report.hasLeader && report.answers === "";
+      if (canEnter && this.page.isEntered) this.finding = { type: "replaced" };
     }
   }
 
-  protected isFromSuccessor({ name, origin }: Report, now: number): boolean {
-    return origin.replaces.includes(this.page.charter?.id ?? "") && this.peers.get(name)?.isMember(now) === true;
+  private isSuccessor(peer: NodeId, replaces: readonly string[], now: number): boolean {
+    return replaces.includes(this.page.charter?.id ?? "") && this.peers.get(peer)?.isMember(now) === true;
+  }
+
+  /**
+   * Stores that the cluster of `peer` has replaced this one. Otherwise the old members would serve again whenever `peer` is down.
+   * @param isAwaited - Whether the successor lists this member, so that the node may stay up until it can rejoin.
+   */
+  private retire(peer: NodeId, isAwaited: boolean): void {
+    const { isEntered, ban } = this.page;
+    // A node that was serving until now stops in any case, because its application may still be acting as the leader.
+    if (!isAwaited || (this.hasLeader && !this.abstains)) this.finding = { type: "recovered", peer };
+    // A disk that no group has entered holds no data, and may still go over to the successor (admission-A2). An outdated disk
+    // is retired too, because the old cluster could otherwise resume from it (admission-A11).
+    if (isEntered && (ban === undefined || ban.type === "outdated")) this.change({ ban: { type: "retired", peer } });
   }
 
   /** Abstains for good if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
@@ -479,8 +492,6 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Decides whom the transport should reach, and whose messages the groups may receive. */
   private updatePeers(ctx: Ctx): void {
     const { configurations, fellows } = this;
-    // A cluster that was replaced must not serve while it waits for its successor to have a leader.
-    const isAside = this.abstains || this.reports.some((report) => this.isFromSuccessor(report, ctx.now));
     const reported = fellows.flatMap(({ contacts }) => contacts);
     const listed = reported.filter(({ name }) => idsIn(configurations, name).length > 0);
     for (const { name } of [...this.contacts, ...listed]) {
@@ -493,7 +504,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       peer.latestAddress = addressIn(configurations, name);
       if (this.isMember(name, configurations)) peer.memberAt = ctx.now;
       if (!peer.isMember(ctx.now) && !peer.isKnocking(ctx.now)) this.peers.delete(name);
-      else if (!peer.isMember(ctx.now) || isAside) peer.close();
+      else if (!peer.isMember(ctx.now) || this.abstains) peer.close();
       else if (peer.report !== undefined) this.accept(peer, peer.report, fellows.includes(peer.report));
     }
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
@@ -617,10 +628,6 @@ export class Admission implements Process<AdmissionVocabulary> {
     return this.hosted!.map(({ group }) => group);
   }
 
-  private get origin(): Origin {
-    return this.page.charter?.origin ?? this.config.origin;
-  }
-
   private get hasLeader(): boolean {
     return this.hosted!.some(({ leader }) => leader !== "none");
   }
@@ -664,7 +671,8 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   private get news(): News {
     const { isEntered: _isEntered, ban, ...knowledge } = this.page;
-    const { abstains, hasLeader, contacts, entrants, origin } = this;
+    const { abstains, hasLeader, contacts, entrants } = this;
+    const { origin } = this.page.charter ?? this.config;
     const { run, founders, address = "", isDamaged } = this.config;
     const isStranded = !isDamaged && (abstains ? ban?.type === "outdated" : !hasLeader);
     const end = isStranded ? endOf(this.hosted!) : undefined;
@@ -709,6 +717,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     const { configurations } = this;
     if (ban?.type === "superseded") return ban;
     if (this.finding !== undefined) return this.finding;
+    if (ban?.type === "retired") return ban;
     if (ctx.now - this.memberAt > LINGER_MS) return { type: "removed" };
     if (this.abstains) {
       const listed = idsIn(configurations, name);

@@ -67,7 +67,7 @@ test("a member of a replaced cluster takes no part, but keeps its data until the
   assert.equal(node.peer("n2")?.isOpen, true);
   const charter = { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: [charterAt(1).id] } };
   node.hear(reportOf("n3", { charter, hasLeader: false }));
-  assert.deepEqual([node.standing.verdict, node.peer("n2")?.isOpen], [undefined, false]);
+  assert.deepEqual([node.standing.verdict, node.peer("n2")?.isOpen], [{ type: "retired", peer: "n3" }, false]);
   node.hear(reportOf("n3", { charter, hasLeader: true }));
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
 });

@@ -141,6 +141,8 @@ export type Ban =
    * disk. If it is the disk's own member, a leader has contradicted its committed entries. If it is "", a group has replaced the disk.
    */
   | { readonly type: "outdated"; readonly peer: NodeId }
+  /** The disk's cluster has been replaced by that of `peer`, after a recovery or a resumption (admission-A10). */
+  | { readonly type: "retired"; readonly peer: NodeId }
   /** The disk belongs to a second cluster. `peer` is a member of the first, whose id is `cluster`. */
   | { readonly type: "superseded"; readonly peer: NodeId; readonly cluster: string };
 
@@ -267,7 +269,7 @@ export type Verdict =
   | { readonly type: "replaced" }
   /** `peer` has a disk of the older cluster `cluster`, although this one has had another disk of that member. */
   | { readonly type: "contested"; readonly peer: NodeId; readonly cluster: string }
-  /** `peer` belongs to a cluster that has replaced this one, and that does not list this member. */
+  /** `peer` belongs to a cluster that has replaced this one. Unlike with `retired`, the node must not stay up and wait. */
   | { readonly type: "recovered"; readonly peer: NodeId }
   /** The cluster resumes from this disk, which has got a new id for that. The node must start again. */
   | { readonly type: "resumes" }

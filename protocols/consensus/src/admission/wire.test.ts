@@ -72,7 +72,11 @@ const message: fc.Arbitrary<AdmissionMessage> = fc.oneof(
   tagged("stranger", { name, echo: text, answers: text, replaces: few(text) }),
   tagged("position", { run: text, position: number }),
 );
-const ban = fc.oneof(tagged("outdated", { peer: name }), tagged("superseded", { peer: name, cluster: text }));
+const ban = fc.oneof(
+  tagged("outdated", { peer: name }),
+  tagged("retired", { peer: name }),
+  tagged("superseded", { peer: name, cluster: text }),
+);
 
 examine("messages of the admission process", admissionMessageCodec, message);
 examine("pages", pageCodec, plain<Page>({ ...knowledge, isEntered: flag, ban: optional(ban) }));

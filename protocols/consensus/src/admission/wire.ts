@@ -34,7 +34,13 @@ const knowledgeFields: Fields<Knowledge> = {
 export const pageCodec: Codec<Page> = struct<Page>({
   ...knowledgeFields,
   isEntered: bool,
-  ban: option(union<Ban>({ outdated: [1, { peer: text }], superseded: [2, { peer: text, cluster: text }] })),
+  ban: option(
+    union<Ban>({
+      outdated: [1, { peer: text }],
+      superseded: [2, { peer: text, cluster: text }],
+      retired: [3, { peer: text }],
+    }),
+  ),
 });
 
 export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMessage>({

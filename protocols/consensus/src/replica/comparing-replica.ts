@@ -417,7 +417,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const isUnused = isInformed && this.machine.external?.committed === 0;
     const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings, isUnused);
     this.hasProposed = !areEqual(next, settings);
-    // An application may ask for a checkpoint before its first command, and that needs an entry. Only Raft writes
+    // The data with which an external state was founded needs a checkpoint, and that needs an entry. Only Raft writes
     // one by itself, so the leader of an empty log repeats the settings (replica-S29).
     const needsEntry = this.machine.external !== undefined && this.log.lastIndex === 0;
     if (!this.hasProposed && !needsEntry) return;

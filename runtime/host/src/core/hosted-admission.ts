@@ -136,6 +136,7 @@ export class HostedAdmission {
     if (hasLostPage) return abstains("the files that say which disk it is are damaged");
     if (standing === undefined || standing.groups.some((each) => each.group === group)) return "";
     if (standing.wait !== undefined) return waitText(standing.wait, options);
+    if (standing.verdict?.type === "retired") return retiredText(standing.verdict.peer, options.self);
     return abstains(
       standing.verdict?.type === "outdated" ? outdatedText(standing.verdict.peer, options.self) : "its log is damaged",
     );
@@ -174,6 +175,9 @@ export class HostedAdmission {
         {},
         `the disk of ${options.self} takes no part, because ${outdatedText(standing.verdict.peer, options.self)}`,
       );
+    }
+    if (standing.verdict?.type === "retired" && before?.verdict?.type !== "retired") {
+      options.logger.error({}, retiredText(standing.verdict.peer, options.self));
     }
     for (const { name, objection } of standing.peers) {
       const earlier = before?.peers.find((peer) => peer.name === name)?.objection;
@@ -229,10 +233,9 @@ export function errorOf(verdict: Verdict, self: NodeId, startAnew: string): Host
       const reason = `${self} may belong to a second cluster: ${verdict.peer} runs with a disk of the older cluster ${verdict.cluster}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was retired, stop ${verdict.peer} for good, and start ${self} again. ${OWN_TOKEN}`;
       return new HostError({ code: "refused", peer: verdict.peer, reason });
     }
-    case "recovered": {
-      const reason = `${self} does not belong to the cluster of ${verdict.peer}, which has replaced the old one: move the data of ${self} away and add it as a new member, or stop the new cluster to continue the old one`;
-      return new HostError({ code: "refused", peer: verdict.peer, reason });
-    }
+    case "retired":
+    case "recovered":
+      return new HostError({ code: "refused", peer: verdict.peer, reason: retiredText(verdict.peer, self) });
     case "foundsAlone":
     case "resumes":
       return new HostError({ code: verdict.type, node: self });
@@ -247,6 +250,10 @@ function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
   const committed = isCommitted ? { configuration, index: log.configurationIndex } : undefined;
   const end = isStopped || other === "none" ? log.end : undefined;
   return { group: id, leader: isLeader ? "self" : other, committed, end, hasDiverged: log.hasDiverged };
+}
+
+function retiredText(witness: NodeId, self: NodeId): string {
+  return `${self} does not belong to the cluster of ${witness}, which has replaced the old one, so it never serves its data again. If the new cluster is the right one, let ${self} join it with an empty disk. If it was founded by mistake, keep this data, stop the new cluster, and recover from an old member as after a lost majority`;
 }
 
 function outdatedText(witness: NodeId, self: NodeId): string {
@@ -288,7 +295,7 @@ function objectionText(objection: Objection, peer: NodeId): string {
     case "otherCluster":
       return `${peer} belongs to another cluster, which was founded separately. ${OWN_TOKEN}`;
     case "otherFounders":
-      return `${peer} would found a cluster with other members or settings: all founders need the same list`;
+      return `${peer} would found a cluster with other members or settings: all founders need the same list. In a program that uses \`restoreFrom\`, they also need the same \`protocol\` and \`machine.version\``;
     case "otherAddresses":
       return `${peer} lists all members at other addresses, so it seems to belong to another cluster: give all members the same list`;
     case "formerAddress":

@@ -7,14 +7,7 @@
  */
 
 import { members, traitsOf } from "@quorate/consensus";
-import {
-  NO_ORIGIN,
-  type Charter,
-  type Contact,
-  type Origin,
-  pageCodec,
-  type Standing,
-} from "@quorate/consensus/admission";
+import { NO_ORIGIN, type Contact, type Origin, pageCodec, type Standing } from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
@@ -128,12 +121,13 @@ export class PortableNode {
   }
 
   /** What the admission process has last decided. It is undefined before the start. */
-  private get standing(): Standing | undefined {
+  get standing(): Standing | undefined {
     return this.admission?.standing;
   }
 
-  get charter(): Charter | undefined {
-    return this.standing?.charter;
+  /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
+  admissionFaultOf(group: number): string {
+    return this.admission?.faultOf(group) ?? "";
   }
 
   /**
@@ -159,7 +153,7 @@ export class PortableNode {
       loadFirstState &&
       new FoundingGroup(options.id, hosted, loadFirstState, {
         log: this.sharedLog,
-        charter: () => this.charter,
+        charter: () => this.standing?.charter,
         onFatal: (error) => this.fail(error),
       });
     this.founding ??= founding;
@@ -297,7 +291,9 @@ export class PortableNode {
 
   /** Makes the admission process's decisions true. */
   private onStanding({ verdict, peers, groups, diskId }: Standing): void {
-    if (verdict !== undefined) {
+    // A retired member stays open without its groups, so that the application can still take a survivor's backup of it.
+    if (verdict?.type === "retired") for (const each of this.hosted.values()) each.stop();
+    else if (verdict !== undefined) {
       const startAnew =
         this.groups.length > 0
           ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`

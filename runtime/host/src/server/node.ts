@@ -163,7 +163,7 @@ export class Node {
     return this.admission.process?.standing;
   }
 
-  /** Whether the disk is outdated or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. The node then runs nothing but the admission process. */
   get abstains(): boolean {
     return this.admission.abstains;
   }
@@ -211,6 +211,11 @@ export class Node {
   /** Returns the reason why this node cannot serve a group, or "" if it can. It only looks at this node's own state. */
   faultOf(group: NodeGroup): string {
     return faultOf(this.viewOf(group), group);
+  }
+
+  /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
+  admissionFaultOf(group: number): string {
+    return this.admission.faultOf(group);
   }
 
   /** Like {@link faultOf}, but also has the group's leader confirm that this node is up to date. */

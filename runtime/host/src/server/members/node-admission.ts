@@ -74,9 +74,10 @@ export class NodeAdmission {
     this.node = node;
   }
 
-  /** Whether the disk is outdated or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. The node then runs nothing but the admission process. */
   get abstains(): boolean {
-    return this.damage !== undefined || this.process?.standing?.verdict?.type === "outdated";
+    const { type } = this.process?.standing?.verdict ?? {};
+    return this.damage !== undefined || type === "outdated" || type === "retired";
   }
 
   /** Returns the reason why a group may not run on this node, or "" if it may. */
@@ -165,7 +166,7 @@ export class NodeAdmission {
   conclude(): HostError | undefined {
     const { verdict } = this;
     const { name, dataDir, isUnused } = this.options;
-    if (verdict === undefined) return undefined;
+    if (verdict === undefined || verdict.type === "retired") return undefined;
     if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
     if (verdict.type === "outdated") return undefined;
     if (verdict.type === "replaced") {

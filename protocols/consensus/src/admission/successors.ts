@@ -1,0 +1,11 @@
+/** Says which cluster is the successor of another, after a recovery or a resumption. */
+
+import type { Knowledge } from "./vocabulary.ts";
+
+/**
+ * Returns the ids of the clusters that a node's cluster has replaced (admission-A10). Only the charter counts, because a single
+ * member that is started with a survivor's backup by mistake has founded nothing, and must not stop a healthy cluster.
+ */
+export function replacedBy({ charter }: Knowledge): readonly string[] {
+  return charter?.origin.replaces ?? [];
+}
