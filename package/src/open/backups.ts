@@ -2,7 +2,7 @@
 
 import { type CallOptions, LONGEST_TIMER_MS, pause, QuorateError } from "@quorate/calls";
 import type { VersionedCommand } from "@quorate/consensus";
-import type { Standing } from "@quorate/consensus/admission";
+import type { Charter } from "@quorate/consensus/admission";
 import { type Group, publicError } from "@quorate/host/portable";
 import { encode } from "@quorate/kernel";
 
@@ -21,7 +21,7 @@ export interface BackupParts {
   readonly group: Group<number>;
   readonly applier: Applier;
   readonly requests: Requests;
-  readonly standing: Standing | undefined;
+  readonly charter: Charter | undefined;
 }
 
 /** Divides the options of a call among its steps. */
@@ -63,12 +63,11 @@ export async function storeSnapshot({ group, requests }: BackupParts, options: C
 
 /** Takes a snapshot, and resolves to the stream of a backup with it. */
 export async function openBackup(
-  { group, applier, requests, standing }: BackupParts,
+  { group, applier, requests, charter }: BackupParts,
   options: CallOptions,
   isSurvivor: boolean,
 ): Promise<AsyncIterable<Uint8Array>> {
   const steps = new Steps(options);
-  const { charter, verdict } = standing ?? {};
   const { snapshot, unconfirmed } = await requests.call<{
     readonly snapshot: OutgoingSnapshot;
     readonly unconfirmed: readonly VersionedCommand[];
@@ -76,12 +75,9 @@ export async function openBackup(
     if (isSurvivor && (group.hasNoState || group.members.length === 0)) {
       return call.reject(new QuorateError("refused", "this member has no state of a cluster: use another"));
     }
-    const take = (): void => {
+    requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", () => {
       call.resolve({ snapshot: applier.snapshot(), unconfirmed: isSurvivor ? group.unconfirmedCommands() : [] });
-    };
-    // A retired member's group does not run, so it answers no read. Its backup is the way back from a recovery by mistake.
-    if (isSurvivor && verdict?.type === "retired" && group.fault === "") take();
-    else requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", take);
+    });
   });
   try {
     await requests.call(steps.long, (call) => void snapshot.ready.then(() => call.resolve(0)));

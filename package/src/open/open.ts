@@ -140,7 +140,7 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     group,
     applier,
     timeoutMs,
-    standing: () => host.standing,
+    charter: () => host.charter,
     admissionFault: () => host.admissionFaultOf(group.id),
     checkAddress: (name, address) => checkAddress(options, name, address),
     checkGrowth() {

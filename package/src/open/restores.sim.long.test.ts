@@ -165,6 +165,8 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
     const [b, c, a] = await started(membersOf(context, "abc", { protocol }));
     const early = await a.run((replica) => bytesOf(replica.backup({ survivor: true })));
     a.wipe();
+    await execute(b, "known to be committed");
+    await sleep(1000);
     // This member's disk does not learn that the command is committed, so the backup must take it from the log.
     Object.defineProperty(b.replica!["parts"].group["replica"]["commitMark"], "onIdle", { value() {} });
     await execute(b, "after the backup");
@@ -179,9 +181,11 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
       c.run((replica) => replica.read(() => 0, { stale: true })),
       /has replaced the old one/,
     );
+    assert.equal(b.replica!.position, 1, "the position, by which an operator chooses a survivor, includes the log");
+    assert.match(b.logged.join(), /the disk of \w takes no part. It may be intact/);
     const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
     const [d] = await started(membersOf(context, "d", { restoreFrom: () => backup }));
-    assert.deepEqual(await d.lines(), ["after the backup/1"]);
+    assert.deepEqual(await d.lines(), ["known to be committed/1", "after the backup/1"]);
   });
 }
 
@@ -217,6 +221,7 @@ scenario("an old member that waits for its successor does not serve when that fa
   await sleep(3000);
   Object.assign(b, oldB).start();
   await eventually(() => b.logged.join().includes("has replaced the old one"));
+  assert.doesNotMatch(b.logged.join(), /never serves its data again/);
   a.stop();
   Object.assign(c, oldC).start();
   await assert.rejects(execute(c, "sold twice"));

@@ -144,7 +144,7 @@ test("only a survivor's backup replaces its cluster, and also the clusters befor
   await a.execute("x");
   const b = await second.open("b", { restoreFrom: () => a.backup({ survivor: true }) });
   assert.deepEqual((await originOf(await b.backup())).replaces, []);
-  const ids = [b, a].map((replica) => replica["parts"].standing!()!.charter!.id);
+  const ids = [b, a].map((replica) => replica["parts"].charter!()!.id);
   assert.deepEqual((await originOf(await b.backup({ survivor: true }))).replaces, ids);
 });
 

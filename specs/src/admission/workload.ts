@@ -39,7 +39,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
   { name: "admission-I9", sentence: "a disk with a first state belongs only to a cluster that began with that state" },
   { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
-  { name: "admission-I11", sentence: "a disk that has met its cluster's successor never runs a group again" },
+  { name: "admission-I11", sentence: "a disk that has met its cluster's successor never takes part in a group again" },
   { name: "admission-detected-fork", sentence: "if a fork can be detected, the writes since the restore are kept" },
 ];
 

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
-import { withCluster } from "@quorate/testkit/cluster";
+import { type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 import { fill } from "../etcd/checks.ts";
@@ -57,4 +57,22 @@ test("a member is not removed if a chain would stop without it", () =>
       return ran.status === 0 && ran;
     });
     assert.match(stdout, /Removal is permanent.*\nWithout it, no more may fail\./);
+  }));
+
+test("recover refuses a stale member while a member of its replaced cluster runs with newer data", () =>
+  withCluster({ services: "etcd" }, async (cluster) => {
+    const recover = (name: NodeName) => ["recover", "--data-dir", cluster.dataDir(name), "--as", name];
+    await cluster.process("n3").terminate();
+    await cluster.leader();
+    // The second round of writes carries the commit index of the first round to the disk.
+    for (const count of [20, 1]) await fill(cluster, "n1", count);
+    await cluster.kill("n2");
+    assert.equal((await quorate(...recover("n2"), "--force")).status, 0);
+    await cluster.start("n2");
+    await cluster.process("n1").ended();
+    await cluster.kill("n2");
+    await cluster.launch("n1").until("n1 is retired", async () => {
+      return (await quorate("doctor", "--endpoints", cluster.http("n1"))).stdout.includes("remedy: if the new cluster");
+    });
+    await refused(recover("n3"), /since there is newer data on n1\./);
   }));

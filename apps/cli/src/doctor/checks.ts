@@ -52,6 +52,10 @@ export function diagnose(seen: Survey): readonly Diagnosis[] {
   return Object.entries(results).map(([name, { summary, findings }]) => ({ name, summary, findings }));
 }
 
+/** The remedy for members whose cluster was replaced by a recovery or a resumption. */
+const AFTER_REPLACEMENT =
+  "if the new cluster is the right one, let the old members join it with empty disks. Otherwise keep their data, stop all members of both clusters, and run quorate recover on the old member whose --dry-run shows the latest entry";
+
 function members({ nodes, groups }: Survey, reports: Reports): Result {
   const findings: Finding[] = [];
   const split = splitOf({ nodes });
@@ -72,7 +76,8 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
       const isCutOff = Object.keys(report.linkErrors ?? {}).length > 0;
       const problem = `${name} does not serve: ${report.reason}`;
       const usual = isCutOff ? "fix its connections first: see below" : remedy;
-      findings.push({ problem, remedy: report.absence === undefined ? usual : "it waits for the other members" });
+      const ofAbsent = report.absence === "retired" ? AFTER_REPLACEMENT : "it waits for the other members";
+      findings.push({ problem, remedy: report.absence === undefined ? usual : ofAbsent });
     }
     if (report.movedTo !== undefined) {
       const problem = `${name} has the address ${report.movedTo} in its settings, but another one in the log`;
@@ -116,6 +121,7 @@ function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   if (heir !== undefined) {
     return `most disks were rolled back: quorate resume goes on from the disk of ${heir}. ${ROLLED_BACK}`;
   }
+  if (reports.some(({ absence }) => absence === "retired")) return AFTER_REPLACEMENT;
   const absent = reports.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
   const faulty = reports.filter(({ groups: own }) => own.some(({ fault }) => fault !== "")).map(({ name }) => name);
   const leaveNoMajority = (names: readonly string[]): boolean =>

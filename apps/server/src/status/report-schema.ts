@@ -67,7 +67,7 @@ const reportSchema = v.object({
   /** Set if the node never belongs to a cluster. It describes such a node, as in "a node with --peers". */
   independence: v.optional(text),
   /** Set if the node's disk takes no part: because it is `outdated` or damaged, or `empty` and not entered yet. */
-  absence: v.optional(v.picklist(["outdated", "empty"])),
+  absence: v.optional(v.picklist(["outdated", "retired", "empty"])),
   /** The peer address that `--cluster` gives this node, if the log has another one. */
   movedTo: v.optional(text),
   /** The cluster token, which joining nodes read from here. */
@@ -190,7 +190,7 @@ export interface NodeReport {
   readonly version: string;
   readonly clusterId: string;
   readonly independence?: string | undefined;
-  readonly absence?: "outdated" | "empty" | undefined;
+  readonly absence?: "outdated" | "retired" | "empty" | undefined;
   readonly movedTo?: string | undefined;
   readonly clusterToken: string;
   readonly origin?: { readonly state: string; readonly terms: string } | undefined;

@@ -123,6 +123,13 @@ export class Reporter {
     return this.node.differences;
   }
 
+  /** Why this node's disk takes part in no group, or undefined if it does take part. */
+  private get absence(): NodeReport["absence"] {
+    const { abstains, groups, standing } = this.node;
+    if (abstains) return standing?.verdict?.type === "retired" ? "retired" : "outdated";
+    return groups.length > 0 && standing?.groups.length === 0 ? "empty" : undefined;
+  }
+
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
     const { node, settings, members, reason } = this;
@@ -133,11 +140,7 @@ export class Reporter {
       version: version(),
       clusterId: settings.independence === undefined ? node.clusterId : "",
       independence: settings.independence,
-      absence: node.abstains
-        ? "outdated"
-        : node.groups.length > 0 && node.standing?.groups.length === 0
-          ? "empty"
-          : undefined,
+      absence: this.absence,
       movedTo: this.movedTo(),
       clusterToken: settings.clusterToken,
       origin: node.origin,

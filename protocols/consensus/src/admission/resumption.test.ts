@@ -72,6 +72,15 @@ test("a member of a replaced cluster takes no part, but keeps its data until the
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
 });
 
+test("a cluster can resume with an outdated disk, but not with a retired one", () => {
+  const heirs = (["outdated", "retired"] as const).map((type) => {
+    const node = witness({}, { ban: { type, peer: "n2" } });
+    hearRolledBack(node);
+    return node.standing.heir;
+  });
+  assert.deepEqual(heirs, ["n1", undefined]);
+});
+
 test("a member that was removed stays removed when the cluster resumes", () => {
   const node = witness({ resumesUnasked: true }, { rosters: rostersOf(FOUNDERS, 5, ["n4"]) });
   hearRolledBack(node);

@@ -33,6 +33,12 @@ import { HostedProcess } from "./hosted-process.ts";
 
 /** The id that marks the admission process's messages and records. Other processes have higher ids. */
 export const ADMISSION = 0;
+/**
+ * The disk id under which a node starts its groups if its disk is retired (admission-A10). The groups then replay their logs,
+ * so that the node's status and backups show all of its data to an operator who must undo a recovery. No configuration lists
+ * this id, so even a former sole voter cannot elect itself, and the admission process lets no peer's message through.
+ */
+export const NON_MEMBER = "#retired";
 /** How often the process is told about changes in the groups, and how far the log is durable. */
 const POLL_MS = 100;
 /** A node that has waited this long for the same thing says so in its log. */
@@ -177,7 +183,10 @@ export class HostedAdmission {
       );
     }
     if (standing.verdict?.type === "retired" && before?.verdict?.type !== "retired") {
-      options.logger.error({}, retiredText(standing.verdict.peer, options.self));
+      const { peer } = standing.verdict;
+      // A running node gets this verdict only if the new cluster lists it, which is a normal step of `quorate resume`.
+      if (before !== undefined) options.logger.warn({}, awaitedText(peer, options.self));
+      else options.logger.error({}, retiredText(peer, options.self));
     }
     for (const { name, objection } of standing.peers) {
       const earlier = before?.peers.find((peer) => peer.name === name)?.objection;
@@ -256,6 +265,10 @@ function retiredText(witness: NodeId, self: NodeId): string {
   return `${self} does not belong to the cluster of ${witness}, which has replaced the old one, so it never serves its data again. If the new cluster is the right one, let ${self} join it with an empty disk. If it was founded by mistake, keep this data, stop the new cluster, and recover from an old member as after a lost majority`;
 }
 
+function awaitedText(witness: NodeId, self: NodeId): string {
+  return `the cluster of ${witness} has replaced the old one, and lists ${self}. ${self} stops serving, and keeps its data while it waits for that cluster's leader`;
+}
+
 function outdatedText(witness: NodeId, self: NodeId): string {
   if (witness === self) return DIVERGED;
   if (witness === "") return "the cluster has replaced it by another disk";
@@ -301,6 +314,6 @@ function objectionText(objection: Objection, peer: NodeId): string {
     case "formerAddress":
       return `a new disk of ${peer} runs at an address that the member no longer has: stop that node, or move the member there with quorate members update`;
     case "outdatedDisk":
-      return `the disk of ${peer} is damaged, was replaced, or was set back to an older copy`;
+      return `the disk of ${peer} takes no part. It may be intact but left over from a replaced cluster, or else damaged, replaced or an older copy: the log of ${peer} says which`;
   }
 }

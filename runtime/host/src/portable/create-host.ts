@@ -4,7 +4,7 @@
  */
 
 import { withDetached } from "@quorate/calls";
-import type { Standing } from "@quorate/consensus/admission";
+import type { Charter } from "@quorate/consensus/admission";
 import { checkOptionNames, type Vocabulary } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
@@ -20,8 +20,8 @@ import { PortableNode } from "./portable-node.ts";
 
 /** What `Node` and `PortableNode` have in common. Groups and processes are added before the start. */
 export interface Host {
-  /** The latest output of the admission process, or undefined before the start. */
-  readonly standing: Standing | undefined;
+  /** What the cluster's founders have agreed on, or undefined while this node belongs to no cluster. */
+  readonly charter: Charter | undefined;
   admissionFaultOf(group: number): string;
   replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result>;
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V>;

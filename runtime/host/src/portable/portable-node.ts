@@ -7,7 +7,14 @@
  */
 
 import { members, traitsOf } from "@quorate/consensus";
-import { NO_ORIGIN, type Contact, type Origin, pageCodec, type Standing } from "@quorate/consensus/admission";
+import {
+  NO_ORIGIN,
+  type Charter,
+  type Contact,
+  type Origin,
+  pageCodec,
+  type Standing,
+} from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
@@ -20,7 +27,7 @@ import type { Group } from "../core/group/group.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
 import { decodeRecord } from "../core/group/records.ts";
-import { ADMISSION, errorOf, HostedAdmission, newRun } from "../core/hosted-admission.ts";
+import { ADMISSION, errorOf, HostedAdmission, newRun, NON_MEMBER } from "../core/hosted-admission.ts";
 import { isJoining } from "../core/membership.ts";
 import type { MemberLog, OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";
@@ -80,6 +87,7 @@ export class PortableNode {
   private readonly deferred = new Map<number, Hosted>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
+  private isRetired = false;
   /**
    * Log position of the last record that a protocol process has appended. `durable`, below, is the position of the last
    * such record that has reached the disk.
@@ -121,8 +129,12 @@ export class PortableNode {
   }
 
   /** What the admission process has last decided. It is undefined before the start. */
-  get standing(): Standing | undefined {
+  private get standing(): Standing | undefined {
     return this.admission?.standing;
+  }
+
+  get charter(): Charter | undefined {
+    return this.standing?.charter;
   }
 
   /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
@@ -153,7 +165,7 @@ export class PortableNode {
       loadFirstState &&
       new FoundingGroup(options.id, hosted, loadFirstState, {
         log: this.sharedLog,
-        charter: () => this.standing?.charter,
+        charter: () => this.charter,
         onFatal: (error) => this.fail(error),
       });
     this.founding ??= founding;
@@ -291,8 +303,7 @@ export class PortableNode {
 
   /** Makes the admission process's decisions true. */
   private onStanding({ verdict, peers, groups, diskId }: Standing): void {
-    // A retired member stays open without its groups, so that the application can still take a survivor's backup of it.
-    if (verdict?.type === "retired") for (const each of this.hosted.values()) each.stop();
+    if (verdict?.type === "retired") this.retire();
     else if (verdict !== undefined) {
       const startAnew =
         this.groups.length > 0
@@ -308,6 +319,19 @@ export class PortableNode {
       if (this.deferred.delete(admitted.group)) hosted!.start(diskId, admitted);
     }
     if (isFirst || peers.some(({ isOpen }) => isOpen)) this.wake?.();
+  }
+
+  /**
+   * Stops the processes that take part in the cluster. The node stays open, and groups that have not started yet replay
+   * their logs, so that the application can take a survivor's backup after a restart.
+   */
+  private retire(): void {
+    if (this.isRetired) return;
+    this.isRetired = true;
+    for (const [id, each] of this.hosted) {
+      if (this.deferred.delete(id)) each.start(NON_MEMBER);
+      else each.stop();
+    }
   }
 
   private appendPage(record: Uint8Array): number {

@@ -163,7 +163,7 @@ export class Node {
     return this.admission.process?.standing;
   }
 
-  /** Whether the disk is outdated, retired or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
   get abstains(): boolean {
     return this.admission.abstains;
   }
@@ -410,6 +410,7 @@ export class Node {
       if (error !== undefined) throw error;
       this.state = "running";
       if (!this.abstains) for (const id of this.processes.hosted.keys()) this.processes.start(id);
+      else if (this.admission.mayReplay) this.processes.replayGroups();
       this.quorumWatch.start();
       void deleteOldData(this, path, () => this.isStopped);
       if (this.wal !== undefined) this.scrub.start(this.wal);
@@ -523,7 +524,7 @@ export class Node {
     if (this.state !== "running") return;
     const error = this.admission.conclude();
     if (error !== undefined) return this.fail(error);
-    if (this.abstains) for (const each of this.processes.hosted.values()) each.stop();
+    if (this.abstains) this.processes.stopParticipants();
     else this.processes.startAdmitted();
   }
 

@@ -9,6 +9,7 @@ import type { Standing } from "@quorate/consensus/admission";
 import type { Logger } from "@quorate/net/logging";
 import type { Wal } from "@quorate/storage";
 
+import { NON_MEMBER } from "../core/hosted-admission.ts";
 import type { Hosted } from "../core/hosted-process.ts";
 import { UnusedGroups } from "../core/group/quiet-groups.ts";
 import type { NodeGroup } from "../core/group/node-group.ts";
@@ -34,6 +35,8 @@ export class ProcessTable {
   private readonly standing: () => Standing | undefined;
   /** The groups that cannot start until the admission process lets them, each mapped to its group id. */
   private readonly deferred = new Map<Hosted, number>();
+  /** The groups that {@link replayGroups} has started. */
+  private readonly replaying = new Set<Hosted>();
 
   /** @param standing - Returns the admission process's latest output, which lists the groups that may start. */
   constructor(standing: () => Standing | undefined) {
@@ -72,6 +75,20 @@ export class ProcessTable {
       this.deferred.delete(hosted);
       hosted.start(standing!.diskId, admitted);
     }
+  }
+
+  /** Starts the groups that have data as non-members, so that they only replay their logs. */
+  replayGroups(): void {
+    for (const [id, hosted] of this.hosted) {
+      if (!this.recordedGroups.has(id)) continue;
+      this.replaying.add(hosted);
+      hosted.start(NON_MEMBER);
+    }
+  }
+
+  /** Stops all processes except the groups that only replay their logs. */
+  stopParticipants(): void {
+    for (const hosted of this.hosted.values()) if (!this.replaying.has(hosted)) hosted.stop();
   }
 
   /** Removes a process for good. */

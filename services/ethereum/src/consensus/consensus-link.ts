@@ -9,13 +9,13 @@ import { type EngineOutput, type EngineRequest, ForeignChain, type Hash } from "
 import { invariant, OneAtATime, unreachable } from "@quorate/kernel";
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 
-import type { ExecutedBlock } from "../chain/executed-block.ts";
+import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { encodePayload, type Proposal } from "../chain/executor.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { powersIn } from "../staking/contract.ts";
 import type { Change, Store } from "../storage/store.ts";
 import { BlockBuilder, type Build } from "./block-builder.ts";
-import { executedHashOf, placing, storedBlock, storedBlocks, storing } from "./engine-blocks.ts";
+import { executedHashOf, placing, storedBlock, storedBlocks, storedHash, storing } from "./engine-blocks.ts";
 
 export interface OpenExecution {
   readonly client: ExecutionClient;
@@ -115,7 +115,17 @@ export class ConsensusLink {
 
   /** Calls `read` with the engine's hash of the head, at a moment when the store has exactly the chain up to that head. */
   atHead<T>(read: (head: Hash | undefined) => T): Promise<T> {
-    return this.turns.run(() => Promise.resolve(read(this.head)));
+    return this.turns.run(async () => read(this.head ?? (await this.storedHead())));
+  }
+
+  /**
+   * Reads the engine's hash of the head from the store. A backup needs this on a member of a replaced cluster, whose engine
+   * never starts, and so never reports a head.
+   */
+  private async storedHead(): Promise<Hash | undefined> {
+    const { client, store } = await this.options.execution;
+    const height = numberOf(client.chain.head);
+    return height === 0 ? this.options.genesis : storedHash(store, height);
   }
 
   /** Ignores all further engine outputs. Resolves once the link no longer uses the chain's store. */

@@ -30,10 +30,16 @@ export async function executedHashOf(store: Store, hash: Hash): Promise<Hex | un
   return stored && (Buffer.from(stored.subarray(0, HASH_LENGTH)).toString() as Hex);
 }
 
+/** Reads the engine's hash of the block at a height of the canonical chain. The genesis block has no such entry. */
+export async function storedHash(store: Store, height: number): Promise<Hash | undefined> {
+  const hash = await store.get(`h${height}`);
+  return hash && Buffer.from(hash).toString();
+}
+
 /** Reads the engine's block at a height of the canonical chain. */
 export async function storedBlock(store: Store, height: number): Promise<Block | undefined> {
-  const hash = await store.get(`h${height}`);
-  const stored = hash && (await store.get(`c${Buffer.from(hash).toString()}`));
+  const hash = await storedHash(store, height);
+  const stored = hash === undefined ? undefined : await store.get(`c${hash}`);
   return stored && decode(blockCodec, stored.subarray(HASH_LENGTH));
 }
 

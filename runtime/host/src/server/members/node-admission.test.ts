@@ -2,13 +2,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 
-import { utf8 } from "@quorate/kernel";
+import { pageCodec } from "@quorate/consensus/admission";
+import { encode, utf8 } from "@quorate/kernel";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
 import { Members } from "../health/members.fixture.ts";
 import { rejectDirectory } from "./disk-standing.ts";
-import { readPage } from "./page-file.ts";
+import { PageFile, readPage } from "./page-file.ts";
 
 test("the members of a second cluster stop, and only one that nobody has used gives up its data", async (t) => {
   const members = new Members(t);
@@ -59,3 +60,21 @@ test("a disk that has lost its page stores no new one beside its old log", async
   await until("n3 has heard of the cluster", () => node.clusterId !== "");
   assert.equal(readPage(members.file("n3")), undefined);
 });
+
+for (const engine of ["raft", "paxos", "zab"] as const) {
+  test(`on ${engine}, a retired disk replays its log, but does not lead even as the only voter`, async (t) => {
+    const members = new Members(t, ["n1"], engine);
+    await members.found();
+    // The commit index of the first command reaches the disk together with this one.
+    await members.member("n1").group.execute(utf8("second"));
+    await members.stop("n1");
+    const file = new PageFile(members.file("n1"), { onDurable: () => {}, onError: assert.ifError, isVolatile: false });
+    file.append(0, encode(pageCodec, { ...readPage(members.file("n1"))!, ban: { type: "retired", peer: "n2" } }));
+    await file.close();
+    const { node, group, journal, fatal } = await members.start("n1");
+    assert.ok(node.abstains);
+    await assert.rejects(group.execute(utf8("third"), { timeoutMs: 400 }));
+    await group.read("stale");
+    assert.deepEqual([journal.commands[0], group.status().leader, fatal], ["first", undefined, []]);
+  });
+}

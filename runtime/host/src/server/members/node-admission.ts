@@ -74,10 +74,15 @@ export class NodeAdmission {
     this.node = node;
   }
 
-  /** Whether the disk is outdated, retired or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
   get abstains(): boolean {
     const { type } = this.process?.standing?.verdict ?? {};
     return this.damage !== undefined || type === "outdated" || type === "retired";
+  }
+
+  /** Whether the disk is retired but undamaged, so that its groups may replay their logs for a backup. */
+  get mayReplay(): boolean {
+    return this.damage === undefined && this.verdict?.type === "retired";
   }
 
   /** Returns the reason why a group may not run on this node, or "" if it may. */
