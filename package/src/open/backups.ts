@@ -112,6 +112,7 @@ export async function openBackup(
 /**
  * Returns a backup of a machine that no replica is running, as a stream of bytes. Use it to found a cluster on data that you
  * already have, with the `restoreFrom` option of `open`. Read the stream once, and do not change the machine meanwhile.
+ * The backup has the machine's position, but at least 1, and the new cluster's first command gets the next position.
  *
  * @throws TypeError, when the stream is read, if the machine lacks a method. The machine's own errors are passed on.
  * @example
@@ -119,7 +120,9 @@ export async function openBackup(
  */
 export async function* backupOf(machine: SomeMachine): AsyncIterable<Uint8Array> {
   checkMachine(machine);
-  const contents = { position: await positionOf(machine), version: machine.version ?? 1, commands: 0, replaces: [] };
+  // Position 0 means an empty machine, so existing data counts as position 1, also if its machine has no `position` method.
+  const position = Math.max(await positionOf(machine), 1);
+  const contents = { position, version: machine.version ?? 1, commands: 0, replaces: [] };
   yield* writeBackup(
     contents,
     packed(async () => checkedSnapshot(await machine.snapshot())),

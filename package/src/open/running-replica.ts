@@ -119,6 +119,8 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly timeoutMs?: number | undefined;
   /** Returns the charter of this member's cluster, whose id goes into a survivor's backup. */
   readonly charter?: () => Charter | undefined;
+  /** Returns why the host does not run the group, for example because the cluster is not founded yet, or "" if it does. */
+  readonly admissionFault?: () => string;
   /** Throws if the transport could not reach a member at this address. */
   readonly checkAddress?: (name: string, address: string | undefined) => void;
   /** Throws if the cluster may not grow. */
@@ -156,10 +158,10 @@ export class RunningReplica<M extends SomeMachine> {
 
   /** @internal */
   constructor(parts: ReplicaParts<M>) {
-    const { name, group, applier, timeoutMs = CALL_MS } = parts;
+    const { name, group, applier, timeoutMs = CALL_MS, admissionFault = () => "" } = parts;
     this.name = name;
     this.parts = parts;
-    this.requests = new Requests(name, group, applier, timeoutMs);
+    this.requests = new Requests(name, group, applier, timeoutMs, admissionFault);
     this.administration = new Administration(group, this.requests);
     group.listen((output) => this.onOutput(output));
     applier.listener = {

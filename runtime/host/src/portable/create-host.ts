@@ -22,6 +22,7 @@ import { PortableNode } from "./portable-node.ts";
 export interface Host {
   /** What the cluster's founders have agreed on, or undefined while this node belongs to no cluster. */
   readonly charter: Charter | undefined;
+  admissionFaultOf(group: number): string;
   replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result>;
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V>;
   start(): Promise<unknown>;

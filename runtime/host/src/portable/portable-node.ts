@@ -27,7 +27,7 @@ import type { Group } from "../core/group/group.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
 import { decodeRecord } from "../core/group/records.ts";
-import { ADMISSION, errorOf, HostedAdmission, newRun } from "../core/hosted-admission.ts";
+import { ADMISSION, errorOf, HostedAdmission, newRun, NON_MEMBER } from "../core/hosted-admission.ts";
 import { isJoining } from "../core/membership.ts";
 import type { MemberLog, OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";
@@ -87,6 +87,7 @@ export class PortableNode {
   private readonly deferred = new Map<number, Hosted>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
+  private isRetired = false;
   /**
    * Log position of the last record that a protocol process has appended. `durable`, below, is the position of the last
    * such record that has reached the disk.
@@ -134,6 +135,11 @@ export class PortableNode {
 
   get charter(): Charter | undefined {
     return this.standing?.charter;
+  }
+
+  /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
+  admissionFaultOf(group: number): string {
+    return this.admission?.faultOf(group) ?? "";
   }
 
   /**
@@ -297,7 +303,8 @@ export class PortableNode {
 
   /** Makes the admission process's decisions true. */
   private onStanding({ verdict, peers, groups, diskId }: Standing): void {
-    if (verdict !== undefined) {
+    if (verdict?.type === "retired") this.retire();
+    else if (verdict !== undefined) {
       const startAnew =
         this.groups.length > 0
           ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
@@ -312,6 +319,19 @@ export class PortableNode {
       if (this.deferred.delete(admitted.group)) hosted!.start(diskId, admitted);
     }
     if (isFirst || peers.some(({ isOpen }) => isOpen)) this.wake?.();
+  }
+
+  /**
+   * Stops the processes that take part in the cluster. The node stays open, and groups that have not started yet replay
+   * their logs, so that the application can take a survivor's backup after a restart.
+   */
+  private retire(): void {
+    if (this.isRetired) return;
+    this.isRetired = true;
+    for (const [id, each] of this.hosted) {
+      if (this.deferred.delete(id)) each.start(NON_MEMBER);
+      else each.stop();
+    }
   }
 
   private appendPage(record: Uint8Array): number {
