@@ -402,13 +402,12 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     for (const { address } of failures) {
       const fault = this.member.connectBackFault(address);
       if (fault === undefined) continue;
-      const problem = `cannot connect back to ${this.address} (${fault})`;
-      faults.set(address, `it ${problem}`);
+      faults.set(address, `it cannot connect back to ${this.address} (${fault})`);
       // A running member's answer shows that our address works, and one faulty seed must not keep every newcomer out.
       if (found === "members") continue;
       throw new MeshError(
         "unreachable",
-        `this member reaches the seed ${address}, but the seed ${problem}. ` +
+        `this member reaches the seed ${address}, but the seed cannot connect back to ${this.address} (${fault}). ` +
           "Open that port in the firewall, or set listen and advertise so that the address leads to this member",
       );
     }

@@ -164,13 +164,15 @@ describe("members on two hosts", { skip, concurrency: 3 }, () => {
   }
 
   test("a seed that cannot connect back causes only a warning if a running member has answered", async (t) => {
-    const { shell, start } = await twoHosts(t, PLATFORMS.ECS);
+    const { ips, list, shell, start, expectMesh } = await twoHosts(t, PLATFORMS.ECS);
     shell(1, "ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit");
-    for (const seed of [start(1), start(2)]) await seed.prints(/1 starts/);
+    // The seeds form their mesh first. If they met only through the newcomer, timing would decide how much data it joins with.
+    list(...ips);
+    await expectMesh(start(1), start(2));
     const third = start(2, { name: "web-3", listen: "[::]:7000", seeds: ["10.0.0.1", "10.0.0.2"] });
     const warning = "10.0.0.1:7946: it cannot connect back to 10.0.0.2:7000";
     await third.until(warning, () => third.stderr.includes(warning), DEADLINE_MS);
-    await third.prints(/joined with 1 starts/);
+    await third.prints(/joined with 2 starts/);
   });
 
   test("a join that times out names the address that the seed advertises", async (t) => {
