@@ -20,6 +20,8 @@ const HTTP = 'process.getBuiltinModule("http")';
 function project(t: TestContext, files: Record<string, string>): string {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-entry-"));
   t.after(() => fs.rmSync(directory, { recursive: true }));
+  // Without its own package.json, the project would take its module system from a folder above the temporary one.
+  fs.writeFileSync(path.join(directory, "package.json"), "{}");
   for (const [name, code] of Object.entries(files)) {
     fs.mkdirSync(path.dirname(path.join(directory, name)), { recursive: true });
     fs.writeFileSync(path.join(directory, name), code);

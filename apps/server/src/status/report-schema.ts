@@ -66,7 +66,10 @@ const reportSchema = v.object({
   clusterId: text,
   /** Set if the node never belongs to a cluster. It describes such a node, as in "a node with --peers". */
   independence: v.optional(text),
-  /** Set if the node's disk takes no part: because it is `outdated` or damaged, or `empty` and not entered yet. */
+  /**
+   * Set if the node's disk takes no part: because it is `outdated` or damaged, `retired` since its cluster was replaced, or
+   * `empty` and not entered yet.
+   */
   absence: v.optional(v.picklist(["outdated", "retired", "empty"])),
   /** The peer address that `--cluster` gives this node, if the log has another one. */
   movedTo: v.optional(text),
