@@ -101,6 +101,12 @@ export class AppHost<Result> implements WorldNode {
     this.process.stop();
   }
 
+  /** Whether the host runs a program that ought to listen, because the test says so or a client has tried to connect. */
+  get isServer(): boolean {
+    const { main, listens } = this.definition;
+    return typeof main === "string" && (listens ?? this.process.tcp.history.wasDialed);
+  }
+
   /** Whether the host has work left after its function has returned. A program runs until it exits. */
   private get keepsRunning(): boolean {
     return typeof this.definition.main === "string" || this.messaging!.isListening || this.process.tcp.isListening;

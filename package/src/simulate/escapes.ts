@@ -26,7 +26,8 @@ const ADVICE = {
   "a file":
     "Hosts may read files, but not change or watch them. Log to standard output, and keep data in PostgreSQL or in the test's variables.",
   "a child process": "Run that code on a simulated host instead.",
-  "another thread": "Run that code on a simulated host instead, or pass your code a fake.",
+  "another thread":
+    "Run that code on a simulated host instead, or pass your code a fake. If the thread is a logger's, as with pino's transport option, let the test configure logging to standard output.",
   "the real process":
     "That would end the test runner. Only a host that was started from an entry file may call process.exit. Otherwise, pass your code a function to call, such as its host's restart.",
 };

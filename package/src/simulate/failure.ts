@@ -55,6 +55,8 @@ export class SimulationFailure extends Error {
 const ID_ADVICE =
   "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
 const STATE_ADVICE = `If the test uses PostgreSQL, the server may have given a contended row to another statement, which is no fault of the test. Otherwise, some state outlives a run, such as a counter or a cache in a shared module or on globalThis. Create it inside the test's function or in the modules of an entry file, or name its package in ownPackages. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+const START_ADVICE =
+  "Check that the test waits for that server, and that its entry file reaches its call of listen. A condition on NODE_ENV may skip the call, because hosts inherit the test runner's variables unless the env option sets them.";
 
 type Replay = "same" | "similar" | "different" | "spoiled";
 
@@ -78,6 +80,8 @@ export function failureOf(
   shrinking?: { readonly faultsBefore: number; readonly isComplete: boolean },
 ): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
+  // If a server has failed by itself, its error already says why it did not listen.
+  const unstarted = outcome.unstarted.includes(failure?.node ?? TEST) ? [] : outcome.unstarted;
   const files = writeFiles(outcome);
   const { timelineFile, traceFile } = files;
   const count = `${injected.length} of ${shrinking?.faultsBefore ?? injected.length}`;
@@ -94,12 +98,27 @@ export function failureOf(
     ...injected.map(({ text }) => indented(text)),
     "",
     ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
+    ...(injected.length === 0 && unstarted.length > 0
+      ? [`These hosts had not begun to listen: ${unstarted.join(", ")}. ${START_ADVICE}`]
+      : []),
     ...REPLAYS[replay],
     `${replay === "same" ? "Repeat" : "Try to repeat"} it with QUORATE_SEED=${seed} in the environment.`,
     ...(timelineFile === undefined ? [] : [`Read the whole timeline in ${timelineFile}`]),
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
   return new SimulationFailure(lines.join("\n"), outcome, files);
+}
+
+/** Describes a server that has listened in no run. `outcome` is that of a run without injected faults. */
+export function unstartedFailure(name: string, outcome: Outcome): SimulationFailure {
+  const lines = [
+    `The host "${name}" never listened, in any seed or in a run without injected faults.`,
+    `${START_ADVICE} If the host is not meant to listen in this test, pass { listens: false }.`,
+    "",
+    `Timeline of seed ${outcome.seed} without injected faults:`,
+    ...excerptOf(outcome.timeline),
+  ];
+  return new SimulationFailure(lines.join("\n"), outcome, writeFiles(outcome));
 }
 
 /**

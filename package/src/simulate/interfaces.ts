@@ -65,6 +65,9 @@ export interface HostOptions {
    * For a host with an entry file: says that the program is a server, whose start lasts until it listens. A program is
    * restarted if a fault makes it fail during its start, which by default ends with its top-level code. So set this
    * if the file calls a function such as `bootstrap()` without awaiting it.
+   *
+   * The simulation fails if a server listens in none of its runs. Unless this option is `false`, that also holds for any
+   * program to which a client tries to connect.
    */
   readonly listens?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-/** Node's hooks for loading modules, and a way to apply them to an ES module that CommonJS code requires. */
+/** Node's hooks for loading modules, and their uses for an ES module that is an entry file, or that CommonJS code requires. */
 
 import fs from "node:fs";
 import Module from "node:module";
@@ -8,12 +8,12 @@ import { pathToFileURL } from "node:url";
 type Hook<Context, Result> = (
   name: string,
   context: Context,
-  next: (name: string, context: Context) => Result,
+  next: (name: string, context: Context) => Result & { readonly format?: string },
 ) => Result & { readonly format?: string; readonly shortCircuit?: boolean };
 
 export interface Hooks {
-  resolve: Hook<{ readonly conditions: Iterable<string>; readonly parentURL?: string }, { readonly url: string }>;
-  load?: Hook<unknown, { readonly source: unknown }>;
+  resolve?: Hook<{ readonly conditions: Iterable<string>; readonly parentURL?: string }, { readonly url: string }>;
+  load?: Hook<unknown, { readonly source: string | Uint8Array }>;
 }
 
 type Register = (hooks: Hooks) => { deregister(): void };
@@ -34,10 +34,42 @@ export function isEsModule(file: string): boolean {
 }
 
 /**
+ * Makes the ES module that Node is about to load from `url` see itself as the main program: `import.meta.main` is true,
+ * and `import.meta.url` lacks the query that `modules.ts` has added, so that it matches `process.argv[1]`.
+ *
+ * Only a module's own code can reach its `import.meta`. We append that code, because code at the front would shift the
+ * positions in source maps. It still runs first, since Node hoists both the function and the import that calls it.
+ */
+export function loadAsMain(url: string): void {
+  const plainUrl = JSON.stringify(url.split("?")[0]);
+  const caller = inline(`import { quorateSetMain } from ${JSON.stringify(url)}; quorateSetMain();`);
+  const addition = `
+    ;import ${JSON.stringify(caller)};
+    export function quorateSetMain() { Object.assign(import.meta, { main: true, url: ${plainUrl} }); }`;
+  const hooks = registerHooks!({
+    load(name, context, next) {
+      if (name !== url) return next(name, context);
+      hooks.deregister();
+      const loaded = next(name, context);
+      if (loaded.format?.startsWith("module") !== true) return loaded;
+      return { ...loaded, source: Buffer.from(loaded.source).toString() + addition };
+    },
+  });
+}
+
+/** Returns a URL from which Node imports the given source text. */
+export function inline(source: string): string {
+  return `data:text/javascript,${encodeURIComponent(source)}`;
+}
+
+/**
  * Returns what `require` would for an ES module, but from the copy that belongs to the process `id`.
  *
  * `require` ignores the query that `modules.ts` adds to a URL, and would give all hosts the same copy. So we require a
  * wrapper module that exists only in memory, has a new name for each process, and imports the file.
+ *
+ * Returns `undefined` if a loader such as tsx looks for the wrapper on the disk. Such a loader compiles ES modules to
+ * CommonJS, so that a plain `require` gives each process its own copy.
  */
 export function requireThroughImport(file: string, id: number, require: (name: string) => unknown): unknown {
   const requireWrapper = (kind: string, source: string): unknown => {
@@ -54,12 +86,16 @@ export function requireThroughImport(file: string, id: number, require: (name: s
     });
     try {
       return require(wrapper);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException | undefined)?.path === wrapper) return undefined;
+      throw error;
     } finally {
       hooks.deregister();
     }
   };
   const from = `from ${JSON.stringify(pathToFileURL(file).href)};`;
   // `export *` leaves out the default export, and naming a default export that does not exist is an error.
-  const { all } = requireWrapper("names", `export * as all ${from}`) as { all: object };
-  return requireWrapper("exports", `export * ${from} ${"default" in all ? `export { default } ${from}` : ""}`);
+  const names = requireWrapper("names", `export * as all ${from}`) as { all: object } | undefined;
+  if (names === undefined) return undefined;
+  return requireWrapper("exports", `export * ${from} ${"default" in names.all ? `export { default } ${from}` : ""}`);
 }

@@ -128,6 +128,65 @@ test("a fault excuses a server's uncaught error only until it listens", async (t
   assert.match(await reportOf(false), /on the host "server".*\n.*fetch failed[^]*pass \{ listens: true \}/);
 });
 
+test(
+  "an ES entry file is the main module, and the modules that it imports are not",
+  { skip: !HAS_HOOKS },
+  async (t) => {
+    const checks = `[import.meta.main === true, import.meta.url === process.getBuiltinModule("url").pathToFileURL(process.argv[1]).href]`;
+    for (const file of ["main.mjs", "main.js"]) {
+      const main = project(t, {
+        [file]: `#!/usr/bin/env node
+        import other from "./other.mjs";
+        const answer = [${checks}, other].join();
+        ${HTTP}.createServer((_, response) => response.end(answer)).listen(80) // The file ends in this comment.`,
+        "other.mjs": `export default ${checks};`,
+        "package.json": "{}",
+      });
+      await simulate(CALM, async ({ hosts }) => {
+        await hosts(2, main);
+        for (const name of ["host1", "host2"]) assert.equal(await ask(name), "true,true,false,false");
+      });
+    }
+  },
+);
+
+test("a server that never listens fails the test, even if its clients tolerate errors", async (t) => {
+  const main = project(t, { "main.js": "" });
+  const dialing =
+    (listens?: boolean): Body =>
+    ({ host }) =>
+      Promise.allSettled([ask(host("host1", main, { listens }).name)]);
+  const declaring: Body = ({ hosts }) => hosts(1, main, { listens: true });
+  for (const body of [declaring, dialing()])
+    assert.match((await failureOf({ seeds: 3 }, body)).message, /"host1" never listened.*\n.*NODE_ENV/);
+  await simulate({ seeds: 3 }, dialing(false));
+  const { message } = await failureOf(CALM, ({ host }) => ask(host("a", main).name));
+  assert.match(message, /fetch failed[^]*had not begun to listen: a\./);
+});
+
+test("a server that only faults keep from listening does not fail the test", async (t) => {
+  const main = project(t, { "main.js": `fetch("http://test").then(() => ${HTTP}.createServer().listen(80));` });
+  let hindered = 0;
+  for (let seed = 1; seed <= 30; seed++) {
+    await simulate({ seed }, async ({ host, serve }) => {
+      let requests = 0;
+      serve(() => Response.json(++requests));
+      const server = host("server", main, { listens: true });
+      // The last process has no time to listen, so the earlier ones must count.
+      await sleep(500).then(server.restart);
+      if (requests === 0) hindered++;
+    });
+  }
+  assert.ok(hindered > 0, "no fault kept the server from starting");
+});
+
+test("a native addon among the application's files is loaded only once", async (t) => {
+  const main = project(t, { "main.js": 'require("./addon.node");', "addon.node": "" });
+  const dlopen = t.mock.method(process, "dlopen", () => {});
+  await simulate(CALM, ({ hosts }) => hosts(2, main));
+  assert.equal(dlopen.mock.callCount(), 1);
+});
+
 test("a fault does not excuse an escape during a program's start", async (t) => {
   const main = project(t, { "main.js": 'fetch("http://test").catch(() => require("child_process").exec("true"));' });
   const { message } = await failureOf(CALM, async ({ host, network }) => {

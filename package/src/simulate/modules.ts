@@ -13,7 +13,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { types } from "node:util";
 
 import { type AppProcess, currentProcess } from "./app-process.ts";
-import { type Hooks, isEsModule, registerHooks, requireThroughImport } from "./module-hooks.ts";
+import { type Hooks, inline, isEsModule, loadAsMain, registerHooks, requireThroughImport } from "./module-hooks.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
 type Entries = readonly (readonly [file: string, module: NodeJS.Module | undefined])[];
@@ -43,6 +43,8 @@ export class OwnModules {
   readonly argv: string[];
   /** The CommonJS modules, while they are not in `require.cache`. */
   entries: Entries = [];
+  /** Whether Node has resolved the entry file's URL. It loads the file only after the first resolution. */
+  isEntryResolved = false;
   onLinked: () => void = () => {};
   private readonly packages: readonly string[];
 
@@ -115,8 +117,10 @@ export function patchModules(patches: Patches): void {
     activate(copy);
     const file = copy && resolvedFile(this, name);
     if (file === undefined || copy?.includes(file) !== true) return original.call(this, name);
-    if (hooks !== undefined && isEsModule(file))
-      return requireThroughImport(file, currentProcess()!.id, (wrapper) => original.call(this, wrapper));
+    if (hooks !== undefined && isEsModule(file)) {
+      const imported = requireThroughImport(file, currentProcess()!.id, (wrapper) => original.call(this, wrapper));
+      if (imported !== undefined) return imported;
+    }
     try {
       const exported: unknown = original.call(this, name);
       if (!types.isModuleNamespaceObject(exported)) return exported;
@@ -156,7 +160,7 @@ export function withoutStarts(text: string): string {
   return text.replaceAll(START, "");
 }
 
-const resolve: Hooks["resolve"] = (specifier, context, next) => {
+const resolve: NonNullable<Hooks["resolve"]> = (specifier, context, next) => {
   const resolved = next(specifier, context);
   if (![...context.conditions].includes("import")) return resolved;
   const copy = currentCopy();
@@ -171,6 +175,11 @@ const resolve: Hooks["resolve"] = (specifier, context, next) => {
   if (copy?.includes(fileURLToPath(resolved.url)) !== true) return resolved;
   const url = new URL(resolved.url);
   url.searchParams.set("start", String(currentProcess()!.id));
+  if (!copy.isEntryResolved && fileURLToPath(url) === copy.file) {
+    copy.isEntryResolved = true;
+    // A load hook can change how Node runs CommonJS, so we use one only for a file that may need it.
+    if (resolved.format !== "commonjs" && fs.readFileSync(copy.file).includes("import.meta")) loadAsMain(url.href);
+  }
   return { ...resolved, url: url.href };
 };
 
@@ -189,8 +198,4 @@ function swap(copy: OwnModules, entries: Entries): Entries {
   for (const [file] of removed) Reflect.deleteProperty(cache, file);
   for (const [file, module] of entries) cache[file] = module;
   return removed;
-}
-
-function inline(source: string): string {
-  return `data:text/javascript,${encodeURIComponent(source)}`;
 }

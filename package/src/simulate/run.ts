@@ -30,6 +30,10 @@ export interface Outcome {
   readonly nodes: readonly string[];
   /** The nodes that are members of the cluster, as opposed to hosts with the user's code. */
   readonly members: readonly string[];
+  /** The hosts that have listened at some time during the run. */
+  readonly listened: readonly string[];
+  /** The hosts whose program ought to listen, but never did during the run. */
+  readonly unstarted: readonly string[];
   readonly timeline: readonly Line[];
   readonly trace: readonly TraceEvent[];
 }
@@ -58,7 +62,9 @@ export async function runOnce(
     timeLimitMs,
     (isIdle) => stuck(world, isIdle, timeLimitMs),
   );
-  for (const node of world.nodes.values()) if (node instanceof AppHost) node.stop();
+  const hosts = [...world.nodes.values()].filter((node) => node instanceof AppHost);
+  for (const host of hosts) host.stop();
+  const listened = hosts.filter(({ process }) => process.tcp.history.hasListened);
   releaseAbortSignals(world);
   return {
     seed,
@@ -69,6 +75,8 @@ export async function runOnce(
     injected: faults.injected,
     nodes: world.simulation.nodes,
     members: world.simulation.nodes.filter((name) => !(world.node(name) instanceof AppHost)),
+    listened: listened.map(({ handle }) => handle.name),
+    unstarted: hosts.filter((host) => host.isServer && !listened.includes(host)).map(({ handle }) => handle.name),
     timeline: world.timeline,
     trace: world.trace?.finish() ?? [],
   };

@@ -6,7 +6,8 @@
  */
 
 import { EscapeError } from "./escapes.ts";
-import { failureOf, repetitionWarning, SimulationFailure } from "./failure.ts";
+import { failureOf, repetitionWarning, SimulationFailure, unstartedFailure } from "./failure.ts";
+import type { Listed } from "./faults.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { shrink, signatureOf } from "./shrink.ts";
 import type { Detail } from "./world.ts";
@@ -23,6 +24,10 @@ export class Search {
   private passed: number | undefined;
   /** The first failure whose replay differed. It is reported only if no later seed gives one that does repeat. */
   private unrepeated: Outcome | undefined;
+  /** The hosts that have listened in any run so far. */
+  private readonly listened = new Set<string>();
+  /** For each server that did not listen in some run, the seed of the latest such run. */
+  private readonly unstarted = new Map<string, number>();
 
   /** @param beforeSeed - Throws if the search must end. */
   constructor(scenario: Scenario, beforeSeed: (seed: number) => void) {
@@ -49,6 +54,7 @@ export class Search {
       if (error instanceof SimulationFailure || this.unrepeated === undefined) throw error;
     }
     this.throwUnrepeated();
+    await this.checkServersStarted();
   }
 
   /**
@@ -77,8 +83,24 @@ export class Search {
     if (unrepeated !== undefined) throw failureOf(unrepeated, "different");
   }
 
-  private async runSeed(seed: number, detail: Detail): Promise<Outcome> {
-    const outcome = await runOnce(this.scenario, seed, detail);
+  /**
+   * Throws if a server has listened in no run. Clients in a simulation must tolerate failed requests, so a test whose
+   * server never starts could otherwise pass without having tested anything.
+   */
+  private async checkServersStarted(): Promise<void> {
+    for (const [name, seed] of this.unstarted) {
+      if (this.listened.has(name)) continue;
+      // In a search with few seeds, faults may have kept a correct server from starting, so we try once without them.
+      const outcome = await this.runSeed(seed, "timeline", []);
+      if (outcome.failure !== undefined) throw failureOf(outcome, "different");
+      if (outcome.unstarted.includes(name)) throw unstartedFailure(name, outcome);
+    }
+  }
+
+  private async runSeed(seed: number, detail: Detail, faults?: readonly Listed[]): Promise<Outcome> {
+    const outcome = await runOnce(this.scenario, seed, detail, faults);
+    for (const name of outcome.listened) this.listened.add(name);
+    for (const name of outcome.unstarted) this.unstarted.set(name, seed);
     const error = outcome.failure?.error;
     // An escape is reported at once, because more runs would only repeat its effects on the real world.
     if (error instanceof EscapeError) throw new SimulationFailure(`Seed ${seed}: ${error.message}`, outcome);
@@ -126,6 +148,8 @@ export class Search {
     // because the server may give a contended row to another statement this time.
     const mustPass = scenario.database === undefined && passed !== undefined && passed !== seed;
     if (mustPass && isSame(await this.runSeed(passed, "nothing"))) throw failureOf(failed, "spoiled");
+    // Shrinking many faults takes many runs. If the test runner's timeout ends them, the user must still learn the seed.
+    if (repeated.injected.length > 1) console.error(`Seed ${seed} has failed. Looking for the faults that matter…`);
     const { faults, isComplete } = await shrink(scenario, repeated);
     const shrunk = await runOnce(scenario, seed, "trace", faults);
     if (!isSame(shrunk)) throw failureOf(repeated, "different");

@@ -58,6 +58,8 @@ export class Tcp {
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();
   hasConnected = false;
+  /** Whether the host has listened, and whether a client has tried to connect to it, in any of its starts during this run. */
+  readonly history: { hasListened: boolean; wasDialed: boolean };
   readonly process: Owner;
   /** Each function answers a connection that waits for the first listener. */
   private readonly early = new Set<() => void>();
@@ -65,6 +67,7 @@ export class Tcp {
 
   constructor(process: Owner) {
     this.process = process;
+    this.history = tcpOf(process.world, process.name)?.history ?? { hasListened: false, wasDialed: false };
     latest.set(process.world.node(process.name), this);
     process.onCrash(() => {
       for (const end of this.ends) end.close();
@@ -83,6 +86,7 @@ export class Tcp {
 
   listen(port: number, listener: Listener): void {
     this.ports.set(port, listener);
+    this.history.hasListened = true;
     for (const answer of this.early) this.process.world.after(0, answer);
   }
 
@@ -220,6 +224,7 @@ export class End {
 
   private answer(): void {
     const { process } = tcpOf(this.world, this.host)!;
+    process.tcp.history.wasDialed = true;
     process.tcp.whenStarted(() => {
       // The client may have given up in the meantime.
       if (this.peer.process === undefined) return;

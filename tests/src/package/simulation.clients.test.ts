@@ -80,6 +80,24 @@ for (const [version, node] of [
       await installed.succeeds(`${ENV} ${node} --import=${import.meta.resolve("tsx")} tsx.cjs ${file}`);
     }
   });
+  test(`under tsx, an entry file is the main module and has its own ES modules on ${version}`, async () => {
+    installed.write(
+      "listens.cjs",
+      `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2], { listens: true }));`,
+    );
+    installed.write("own.mjs", "let count = 0; export const next = () => ++count;");
+    for (const [file, condition] of Object.entries({
+      "requires.cjs": 'require.main === module && require("./own.mjs").next() === 1',
+      "imports.mts":
+        'import.meta.main && import.meta.url === "file://" + process.argv[1] && (await import("./own.mjs")).next() === 1',
+    })) {
+      installed.write(
+        file,
+        `if (!(${condition})) throw new Error("the check failed"); process.getBuiltinModule("http").createServer().listen(80);`,
+      );
+      await installed.succeeds(`${ENV} ${node} --import=${import.meta.resolve("tsx")} listens.cjs ${file}`);
+    }
+  });
   for (const subject of ["pg", "drizzle", "prisma", "knex", "sequelize", "nest", "the bug"]) {
     test(`the shop's tests of ${subject} pass on ${version}`, async () => {
       await installed.succeeds(`${ENV} ${node} --test --test-name-pattern="${subject}" services/test/shop.test.js`);
