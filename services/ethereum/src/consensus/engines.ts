@@ -35,12 +35,13 @@ export interface EngineOptions {
   /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
   readonly first: First;
+  /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming | undefined;
-  /** Only Byzantine consensus has transitions. */
+  /** Under Byzantine consensus, the later changes of the chain's settings. They must be the same on every node. */
   readonly transitions?: readonly ChainTransition[] | undefined;
   /**
    * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
-   * on every node.
+   * on every node. Default: 1,000.
    */
   readonly downtimeBlocks?: number | undefined;
 }

@@ -28,7 +28,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
-import { type BlockTiming, type ChainTransition, NETWORK_GAS } from "../genesis/parameters.ts";
+import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import type { TrustedBlock } from "../settings.ts";
 import { withStakes } from "../staking/contract.ts";
@@ -40,7 +40,7 @@ import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
 import { checkpointing } from "./engine-blocks.ts";
-import { type CreatedEngine, createEngine, type EngineKind } from "./engines.ts";
+import { type CreatedEngine, createEngine, type EngineOptions } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -53,36 +53,24 @@ import { isByzantine, overdueS, type Pace, paceAt } from "./pace.ts";
 import { qbftMethods } from "./qbft-methods.ts";
 import { Schedule } from "./schedule.ts";
 
-export interface NetworkOptions {
+export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> {
   /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
   readonly node: ServiceNode;
   /** The group ids under which the node hosts the consensus engine and the transaction gossip. */
   readonly ids: readonly [engine: number, gossip: number];
   /** The directory for the chain's data. Nothing else may use it. */
   readonly dataDir: string;
-  readonly kind: EngineKind;
   readonly chain: ChainSettings;
-  /** When the engine creates blocks. It must be the same on every node. */
-  readonly timing?: BlockTiming;
-  /** Under Byzantine consensus, the later changes of the chain's settings. They must be the same on every node. */
-  readonly transitions?: readonly ChainTransition[];
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   /** A block that the operator knows to be in the true chain. The node serves no history that lacks it. */
   readonly trusted?: TrustedBlock | undefined;
   /** The only accounts whose transactions this node takes. By default, it takes everybody's. */
   readonly senders?: ChainSettings["senders"];
-  /** The addresses of the initial validators. They must be the same on every node. */
-  readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
   readonly key: Uint8Array | undefined;
   /** The private key by which a consortium's validator recognises this follower. It signs no blocks and no votes. */
   readonly followerKey?: Uint8Array | undefined;
-  /**
-   * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
-   * on every node. Default: 1,000.
-   */
-  readonly downtimeBlocks?: number;
   /**
    * The settings for exchanging blocks with nodes outside the cluster. If undefined, the node talks only to cluster
    * members.

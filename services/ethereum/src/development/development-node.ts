@@ -4,15 +4,14 @@
  */
 
 import type { AllowedOrigins } from "@quorate/http";
-import type { Address, PeerWarnings, PortTls } from "@quorate/net";
+import type { Address } from "@quorate/net";
 import { defaultsOf } from "@quorate/service/settings";
-import type { Registry } from "prom-client";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { type ChainInspection, inspectionOf } from "../consensus/inspection.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import type { Hex } from "../execution/transactions.ts";
-import { Endpoint } from "../gateway/endpoint.ts";
+import { Endpoint, type EndpointOptions } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
 import { type BlockTiming, DEFAULT_CHAIN_ID, type ExecutionParameters } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
@@ -26,7 +25,8 @@ import { REQUEST_BYTES } from "./saved-state.ts";
 import { Wallet } from "./wallet.ts";
 
 /** The chain id is 31337 by default, as on other development chains, and the hardfork is Osaka. */
-export interface DevelopmentOptions extends Partial<ExecutionParameters> {
+export interface DevelopmentOptions
+  extends Partial<ExecutionParameters>, Pick<EndpointOptions, "tls" | "warnings" | "registry"> {
   /** Mines blocks at an interval. By default, each transaction gets its own block and there are no empty ones. */
   readonly timing?: BlockTiming;
   /** The contents of block 0. Its accounts come in addition to the funded ones. */
@@ -35,10 +35,6 @@ export interface DevelopmentOptions extends Partial<ExecutionParameters> {
   readonly keys?: readonly Hex[];
   /** The origins of the web pages that may use the node. Default: all. */
   readonly origins?: AllowedOrigins;
-  readonly tls?: PortTls | undefined;
-  readonly warnings?: PeerWarnings | undefined;
-  /** The registry to which the node reports its metrics. */
-  readonly registry?: Registry | undefined;
   /** Receives each line from Solidity's `console.log`. By default the line is printed. */
   readonly onLog?: (line: string) => void;
   /** Called for an internal error in the node. By default the error is printed. */

@@ -7,11 +7,10 @@
  * - After the transactions, it collects the requests to the consensus layer (EIP-7002, EIP-7251).
  */
 
-import { createHash } from "node:crypto";
-
 import { type BlockHeader, genRequestsRoot } from "@ethereumjs/block";
 import { type Address, bigIntToBytes, CLRequest, CLRequestType, createAddressFromString } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
+import { sha256 } from "@noble/hashes/sha2.js";
 
 import { slashing } from "../staking/contract.ts";
 
@@ -102,8 +101,4 @@ export function slotKey(slot: bigint): Uint8Array {
   const bytes = bigIntToBytes(slot);
   key.set(bytes, key.length - bytes.length);
   return key;
-}
-
-function sha256(bytes: Uint8Array): Uint8Array {
-  return createHash("sha256").update(bytes).digest();
 }

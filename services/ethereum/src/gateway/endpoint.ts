@@ -1,7 +1,6 @@
 /** A node's JSON-RPC endpoint. It ties together the methods, the filters, the server and their metrics. */
 
-import type { AllowedOrigins } from "@quorate/http";
-import type { Address, PeerWarnings, PortTls } from "@quorate/net";
+import type { Address } from "@quorate/net";
 import { SampledMetrics } from "@quorate/net/metrics";
 import type { Registry } from "prom-client";
 
@@ -10,18 +9,13 @@ import { Dispatcher } from "../rpc/dispatcher.ts";
 import { Filters } from "../rpc/filters.ts";
 import type { Methods, RpcNode } from "../rpc/method.ts";
 import { rpcMethods } from "../rpc/methods.ts";
-import { RpcServer } from "./rpc-server.ts";
+import { RpcServer, type RpcServerOptions } from "./rpc-server.ts";
 
-export interface EndpointOptions {
+export interface EndpointOptions extends Omit<RpcServerOptions, "client" | "dispatcher"> {
   readonly node: RpcNode;
   /** Extra methods, in addition to those that every node has. */
   readonly methods?: Methods;
-  /** The origins of the web pages that may use the port. */
-  readonly origins: AllowedOrigins;
-  readonly tls?: PortTls | undefined;
-  readonly warnings?: PeerWarnings | undefined;
-  /** The maximum size of a request. Default: 5 MiB. */
-  readonly requestBytes?: number;
+  /** The registry to which the node reports its metrics. */
   readonly registry?: Registry | undefined;
   /** Called when a method fails with an unexpected error, which indicates a bug in the node. */
   readonly onBug: (method: string, error: unknown) => void;
