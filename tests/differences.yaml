@@ -317,7 +317,7 @@ ethereum:
     matches: '\.firstPoll\.\d+: Quorate undefined'
   - case: estimates of gas
     original: are exact, where both agree
-    quorate: have a small margin if the code calls a contract, or needs more gas than it uses
+    quorate: have a small margin if the code calls a contract, or needs more gas than it uses; are near the maximum if it catches a call that burns all gas
     matches: '"eth_estimateGas".* Quorate "0x\w+", original "0x'
   - case: "`size` of a block"
     original: can be a few bytes less
