@@ -27,6 +27,7 @@ import {
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
+import { SenderTimes } from "./sender-times.ts";
 
 /** The properties of a block that its proposer chooses. */
 export interface Proposal {
@@ -49,12 +50,12 @@ export interface Proposal {
 export interface BuildOptions {
   /** Aborts the build, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** After this many milliseconds, the block takes only as many further transactions as fit into {@link LATE_GAS}. */
+  /** No further transaction is started after this many milliseconds. */
   readonly beginMs?: number;
   /** The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}. */
   readonly transactionMs?: number;
-  /** Up to 32 bytes for the block's header. */
-  readonly extraData?: Uint8Array;
+  /** Returns up to 32 bytes for the block's header. `isOutOfTime` says whether `beginMs` has left candidates untried. */
+  readonly extraData?: (isOutOfTime: boolean) => Uint8Array;
 }
 
 export interface ExecutorOptions {
@@ -92,11 +93,6 @@ const EXTRA_BYTES = 32;
 const GAS_PER_ITEM = 500n;
 /** The RLP items that every payload may have, for its header. */
 const HEADER_ITEMS = 100;
-/**
- * The gas that a block may still use when its time is up. It lets transfers pass a sender with a higher tip whose work
- * takes each block's whole time. The slowest work needs about half a second for this much gas.
- */
-const LATE_GAS = 500_000n;
 
 /**
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
@@ -115,6 +111,7 @@ class Unacceptable extends Error {
 export class TooSlow extends Unacceptable {}
 
 export class Executor {
+  readonly senderTimes: SenderTimes = new SenderTimes();
   private readonly options: ExecutorOptions;
   /** The last block that this node built. It need not be executed again when it comes back for validation. */
   private built: ExecutedBlock | undefined;
@@ -144,22 +141,23 @@ export class Executor {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    { signal, beginMs = Infinity, transactionMs = Infinity, extraData = new Uint8Array(0) }: BuildOptions = {},
+    { signal, beginMs = Infinity, transactionMs = Infinity, extraData }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { machine, impersonation } = this.options;
     const rules = this.options.rules.at(proposal.timestamp);
-    const start = { ...startOf(parent, proposal, rules), extraData };
+    const start = startOf(parent, proposal, rules);
     const deadlineMs = performance.now() + beginMs;
     let accepted = candidates;
     for (;;) {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
-          const run = () => machine.within(transactionMs, () => execution.include(tx));
+          const run = () =>
+            machine.within(transactionMs, () => this.senderTimes.charge(tx, () => execution.include(tx)));
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
-        await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
-        return execution.seal();
+        const isOutOfTime = await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
+        return execution.seal(extraData?.(isOutOfTime));
       };
       try {
         this.built = await machine.run({ ...parent, rules }, work, signal);
@@ -221,7 +219,7 @@ export class Executor {
           // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.
           const tx = waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
           if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
-          await execution.include(tx);
+          await this.senderTimes.charge(tx, () => execution.include(tx));
         }
         return execution.seal();
       };
@@ -316,7 +314,7 @@ function fits(execution: BlockExecution, tx: TypedTransaction, { usableGas }: Ru
   return execution.hasRoomFor(tx) && execution.gasUsed + tx.gasLimit <= usableGas;
 }
 
-/** Adds each candidate transaction that is valid in the current state and still fits into the block. */
+/** Adds each candidate transaction that is valid in the current state and still fits. Returns whether the deadline ended the block. */
 async function fill(
   vm: VM,
   rules: Rules,
@@ -324,17 +322,15 @@ async function fill(
   candidates: readonly TypedTransaction[],
   include: (tx: TypedTransaction) => Promise<unknown>,
   deadlineMs: number,
-): Promise<void> {
+): Promise<boolean> {
   /**
    * The senders with a transaction that was left out of the block. Their later transactions are skipped too, because
    * their nonces would leave a gap.
    */
   const skipped = new Set<string>();
   let bytesLeft = BLOCK_BYTES - HEADER_BYTES;
-  let lateLimit: bigint | undefined;
   for (const tx of candidates) {
-    if (performance.now() > deadlineMs) lateLimit ??= execution.gasUsed + LATE_GAS;
-    if (lateLimit !== undefined && execution.gasUsed + tx.gasLimit > lateLimit) continue;
+    if (performance.now() > deadlineMs) return true;
     const sender = tx.getSenderAddress();
     const key = sender.toString();
     if (skipped.has(key)) continue;
@@ -358,4 +354,5 @@ async function fill(
       throw new Unacceptable(hashOf(tx), error);
     }
   }
+  return false;
 }

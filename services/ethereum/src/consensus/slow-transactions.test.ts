@@ -2,25 +2,32 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { createTx, type TypedTransaction } from "@ethereumjs/tx";
+import { createAddressFromPrivateKey } from "@ethereumjs/util";
 import { until } from "@quorate/testkit/wait";
 
 import { encodePayload, Executor } from "../chain/executor.ts";
+import { SenderTimes } from "../chain/sender-times.ts";
+import { fundedAccounts } from "../development/accounts.ts";
 import { addresses, keys, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { Stopwatch } from "../execution/stopwatch.ts";
 import { WorldState } from "../execution/world-state.ts";
 import { ExecutionClient } from "../execution-client.ts";
+import { TransactionPool } from "../pool/pool.ts";
 import { MemoryStore } from "../storage/store.ts";
-import { CHAIN_MS, startNetwork } from "./network.fixture.ts";
+import { CHAIN_MS, keyOf, startNetwork } from "./network.fixture.ts";
 import { SlowTransactions } from "./slow-transactions.ts";
 
 const VALIDATORS = addresses.slice(0, 4).map((address) => ({ address: address.toString(), power: 1 }));
 const PAYEE = addresses[9]!;
+/** The keys of the usual accounts, followed by the keys of fifty further ones. */
+const KEYS = [...keys, ...Array.from({ length: 50 }, (_, i) => keyOf(`worker ${i}`))];
+const accounts = fundedAccounts(KEYS.map((key) => createAddressFromPrivateKey(key).toString()));
 
 /** Returns a transaction that reads a slot, which takes 4 s in these tests, and then makes a call. */
 function slowFrom(sender: number, nonce: number = 0): TypedTransaction {
   const fields = { nonce, data: "0x5f545f5f5f5f335afa", gasLimit: 1_000_000, gasPrice: 3_000_000_000n } as const;
-  return createTx(fields, { common: rules }).sign(keys[sender]!);
+  return createTx(fields, { common: rules }).sign(KEYS[sender]!);
 }
 
 /** Starts three of four validators and a follower, on clocks that only slow transactions advance. */
@@ -33,7 +40,8 @@ async function start(t: TestContext, { validators = VALIDATORS, freeGas = false 
     time.nowMs += 4000;
     return new Uint8Array();
   });
-  const open = () => ExecutionClient.open(new MemoryStore(), { ...settings, freeGas });
+  const open = () =>
+    ExecutionClient.open(new MemoryStore(), { ...settings, genesis: { ...settings.genesis, accounts }, freeGas });
   const clients = await Promise.all(time.limitsMs.map(open));
   const logged: unknown[] = [];
   const onSlow = (details: unknown) => logged.push(details);
@@ -55,7 +63,7 @@ async function start(t: TestContext, { validators = VALIDATORS, freeGas = false 
       await chain.add(verdict.block);
       await chain.adopt(built.hash);
     }
-    return [built.block.transactions.map(hashOf), tookMs];
+    return [built.block.transactions.map(hashOf), tookMs] as const;
   };
   const reasons = (tx: TypedTransaction) => [...new Set(clients.map(({ pool }) => pool.dropped(hashOf(tx))?.reason))];
   return { time, send, propose, reasons, logged };
@@ -118,25 +126,108 @@ test("one of three validators cannot have a transaction dropped", async (t) => {
   assert.deepEqual(reasons(slowFrom(0)), ["slow"]);
 });
 
-test("after half of the limit, a proposer adds only what fits into 500,000 gas, also with a lower tip", async (t) => {
-  const { time, send, propose } = await start(t);
-  time.limitsMs.fill(7000);
-  const payments = Array.from({ length: 25 }, (_, nonce) => transfer(5, nonce, PAYEE));
-  await send(slowFrom(0), slowFrom(1), transfer(1, 1, PAYEE), ...payments);
-  assert.deepEqual(await propose(0), [[slowFrom(0), ...payments.slice(0, 23)].map(hashOf), 4000]);
+test("reports count by voting power", async (t) => {
+  const validators = VALIDATORS.with(2, { ...VALIDATORS[2]!, power: 10 });
+  const { send, propose, reasons } = await start(t, { validators });
+  await send(slowFrom(0));
+  for (const validator of [0, 1]) await propose(validator);
+  assert.deepEqual(reasons(slowFrom(0)), [undefined]);
+  await propose(2);
+  assert.deepEqual(reasons(slowFrom(0)), ["slow"]);
 });
 
+test("under proof of work, which has no validators, one report drops a transaction", async (t) => {
+  const { send, propose, reasons } = await start(t, { validators: [] });
+  await send(slowFrom(0));
+  await propose(0);
+  assert.deepEqual(reasons(slowFrom(0)), ["slow"]);
+});
+
+/** Returns a quick deployment with a lower tip than `slowFrom` pays. */
+function deployment(sender: number, gasLimit: number): TypedTransaction {
+  return createTx({ data: "0x00", gasLimit, gasPrice: 2_000_000_000n }, { common: rules }).sign(keys[sender]!);
+}
+
+const BATCH = Array.from({ length: 300 }, (_, nonce) => transfer(5, nonce, PAYEE));
+
 for (const freeGas of [false, true]) {
-  test(`senders whose work takes a block's whole time take turns, with ${freeGas ? "free gas" : "equal tips"}`, async (t) => {
+  const fees = freeGas ? "free gas" : "lower tips";
+  for (const count of [1, 3, 50]) {
+    test(`300 transfers and a deployment pass ${count} heavy senders in the second block, with ${fees}`, async (t) => {
+      const { time, send, propose } = await start(t, { freeGas });
+      time.limitsMs.fill(7000);
+      for (let i = 0; i < count; i++) await send(slowFrom(keys.length + i, 0), slowFrom(keys.length + i, 1));
+      const light = [...BATCH, transfer(6, 0, PAYEE), deployment(7, 900_000)];
+      await send(...light);
+      assert.deepEqual(await propose(0), [[hashOf(slowFrom(keys.length))], 4000]);
+      const heavy = count === 1 ? slowFrom(keys.length, 1) : slowFrom(keys.length + 1);
+      assert.deepEqual(await propose(1), [[...light, heavy].map(hashOf), 4000]);
+    });
+  }
+
+  test(`a deployment with ${fees} passes a sender that asks for less gas but has used more time`, async (t) => {
     const { time, send, propose } = await start(t, { freeGas });
     time.limitsMs.fill(7000);
-    await send(...[0, 1, 2].flatMap((sender) => [0, 1, 2].map((nonce) => slowFrom(sender, nonce))));
-    for (let block = 0; block < 9; block++) {
-      const expected = slowFrom(block % 3, Math.floor(block / 3));
-      assert.deepEqual(await propose(block % 4), [[hashOf(expected)], 4000]);
+    await send(slowFrom(0, 0), slowFrom(0, 1), deployment(7, 16_000_000));
+    await propose(0);
+    assert.deepEqual(await propose(0), [[deployment(7, 16_000_000), slowFrom(0, 1)].map(hashOf), 4000]);
+  });
+
+  test(`heavy senders share every second block, and the others keep the order by ${freeGas ? "arrival" : "tip"}`, async (t) => {
+    const { time, send, propose } = await start(t, { freeGas });
+    time.limitsMs.fill(7000);
+    const waiting = [0, 1, 2].map((sender) => [0, 1, 2, 3, 4].map((nonce) => slowFrom(sender, nonce)));
+    await send(...waiting.flat());
+    for (const [block, sender] of [0, 1, 0, 2, 0, 1, 0, 2].entries()) {
+      assert.deepEqual(await propose(block % 4), [[hashOf(waiting[sender]!.shift()!)], 4000]);
     }
   });
 }
+
+test("a lone sender gets each block's whole time", async (t) => {
+  const { time, send, propose } = await start(t);
+  time.limitsMs.fill(20_000);
+  const waiting = Array.from({ length: 9 }, (_, nonce) => slowFrom(0, nonce));
+  await send(...waiting);
+  for (const i of [0, 1, 2]) assert.deepEqual(await propose(i), [waiting.splice(0, 3).map(hashOf), 12_000]);
+});
+
+test("while blocks have time for everybody, a heavy sender's higher tip comes first", async (t) => {
+  const { time, send, propose } = await start(t);
+  time.limitsMs.fill(9000);
+  for (const nonce of [0, 1, 2]) {
+    const byTip = [slowFrom(0, nonce), transfer(5, nonce, PAYEE)];
+    await send(...byTip.toReversed());
+    assert.deepEqual(await propose(nonce), [byTip.map(hashOf), 4000]);
+  }
+});
+
+test("at most 10 s count against a sender, they halve in five minutes, and its nonces stay in order", async (t) => {
+  const { time } = await start(t);
+  const times = new SenderTimes();
+  const [early, late] = [[slowFrom(0), transfer(0, 1, PAYEE)], slowFrom(1)];
+  const use = (tx: TypedTransaction, ms: number) => times.charge(tx, () => Promise.resolve((time.nowMs += ms)));
+  await use(slowFrom(0), 100_000);
+  time.nowMs += 300_000;
+  await use(late, 4500);
+  assert.deepEqual(times.lightestFirst([...early, late]), [late, ...early]);
+  await use(late, 1000);
+  assert.deepEqual(times.lightestFirst([late, ...early]), [...early, late]);
+});
+
+test("a running chain does not drop a transaction that only one of its four validators reports", async (t) => {
+  const ban = t.mock.method(TransactionPool.prototype, "ban");
+  const [byOne, byAll] = [slowFrom(0), slowFrom(1)];
+  // The first block reports one transaction, and all later blocks report the other.
+  const build = Reflect.get(Executor.prototype, "build");
+  t.mock.method(Executor.prototype, "build", function (this: Executor, ...[parent, chosen]: Parameters<typeof build>) {
+    const reported = parent.block.header.number === 0n ? byOne : byAll;
+    return build.call(this, parent, chosen, [], { extraData: () => reported.hash() });
+  });
+  await startNetwork(t, { kind: "bft", timing: { emptyBlockPeriodSeconds: 1 } });
+  await until("a transaction is dropped", () => ban.mock.callCount() > 0, CHAIN_MS);
+  assert.equal(ban.mock.calls[0]!.arguments[0], hashOf(byAll));
+});
 
 test("a running chain takes the limit from its timeout, and from a transition that changes the timeout", async (t) => {
   const { mock } = t.mock.method(Executor.prototype, "build");

@@ -8,6 +8,10 @@
  * sender waits. One report is not enough, because a faulty validator, or one with a slow machine, could then censor anybody.
  *
  * Reports affect only the pools. A block that contains a reported transaction is as valid as any other.
+ *
+ * Time can end a block long before gas does, and then no rising base fee holds back a sender that always has work waiting.
+ * So a block in the pool's order that runs out of time is followed by a _fair block_, which begins with the senders that have
+ * used the least time. The block after that has the pool's order again, so that many accounts cannot keep out a high tip.
  */
 
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
@@ -28,6 +32,8 @@ export interface SlowOptions {
 }
 
 const REMEMBERED = 10_000;
+/** The `extraData` with which a proposer asks the next proposer for a fair block. A report takes precedence. */
+const OUT_OF_TIME = bytesToHex(Buffer.from("out of time"));
 
 export class SlowTransactions {
   private readonly client: ExecutionClient;
@@ -43,16 +49,19 @@ export class SlowTransactions {
     client.chain.onHead(({ added }) => added.forEach((block) => this.countReport(block)));
   }
 
-  /** Builds a block from the pool's transactions. After half of the time limit, only a few small ones are added. */
+  /** Builds a block from the pool's transactions. After half of the time limit, no further transaction is started. */
   async build(parent: ExecutedBlock, proposal: Proposal, signal: AbortSignal): Promise<ExecutedBlock> {
     const { client, exceededMs, reporters } = this;
     const transactionMs = this.options.limitMs();
     const isSlow = (hash: Hex): boolean => (exceededMs.get(hash) ?? 0) >= transactionMs;
     const isUnreported = (hash: Hex): boolean => reporters.get(hash)?.has(proposal.coinbase.toString()) !== true;
+    const isFair = bytesToHex(parent.block.header.extraData) === OUT_OF_TIME;
     for (let candidates = client.candidates(); ;) {
+      if (isFair) candidates = client.executor.senderTimes.lightestFirst(candidates);
       const report = candidates.map(hashOf).find((hash) => isSlow(hash) && isUnreported(hash));
       const others = candidates.filter((tx) => !isSlow(hashOf(tx)));
-      const options = { signal, beginMs: transactionMs / 2, transactionMs, extraData: hexToBytes(report ?? "0x") };
+      const extraData = (isOutOfTime: boolean) => hexToBytes(report ?? (isOutOfTime && !isFair ? OUT_OF_TIME : "0x"));
+      const options = { signal, beginMs: transactionMs / 2, transactionMs, extraData };
       try {
         return await client.executor.build(parent, proposal, others, options);
       } catch (error) {
@@ -69,7 +78,7 @@ export class SlowTransactions {
   }
 
   private countReport({ block: { header } }: ExecutedBlock): void {
-    if (header.extraData.length === 0) return;
+    if (header.extraData.length !== 32) return;
     const hash = bytesToHex(header.extraData);
     const reporters = (this.reporters.get(hash) ?? new Set<string>()).add(header.coinbase.toString());
     this.reporters.set(hash, reporters);

@@ -112,7 +112,7 @@ export class BlockExecution {
   }
 
   /** Finishes the block and computes its header. The resulting state is in the trie, but not on disk yet. */
-  async seal(): Promise<ExecutedBlock> {
+  async seal(extraData?: Uint8Array): Promise<ExecutedBlock> {
     const { vm, rules, transactions, receipts, offenders } = this;
     const requestsHash = await endBlock(vm);
     const stateRoot = await vm.stateManager.getStateRoot();
@@ -120,6 +120,7 @@ export class BlockExecution {
     const header: BlockHeader = createBlockHeader(
       {
         ...this.start,
+        ...(extraData && { extraData }),
         requestsHash,
         stateRoot,
         gasUsed: this.gasUsed,

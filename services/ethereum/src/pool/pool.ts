@@ -9,9 +9,6 @@
  * pool refuses the newest. So that one account cannot take the whole line, its transactions there may ask for one block's
  * gas in total. Its further ones join the end of the line as its earlier ones are mined, and until then they get only the
  * room that nobody else wants.
- *
- * Senders take turns. Once a block has served a sender, its remaining transactions go behind all others with the same tip,
- * or to the end of the line if gas is free. Otherwise a sender that always has work waiting would take every block.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -95,7 +92,6 @@ export class TransactionPool {
   changes = 0;
   private readonly options: PoolOptions;
   private readonly limit: number;
-  /** The senders' queues in the order of their turns, which decides between transactions of equal rank. */
   private readonly queues = new Map<string, Queue>();
   /**
    * The round-robin position among the senders whose balances are checked. A `Map` iterator stays valid while the map
@@ -275,7 +271,6 @@ export class TransactionPool {
       for (const tx of block.transactions) {
         this.forgetDrop(hashOf(tx));
         this.advance(tx, tx.getSenderAddress(), undefined, tx.nonce + 1n);
-        this.endTurn(tx.getSenderAddress().toString());
         for (const { authority, nonce } of this.authorizations(tx)) {
           this.advance(tx, authority, nonce, nonce + 1n);
         }
@@ -369,16 +364,6 @@ export class TransactionPool {
     for (const [nonce, tx] of queue.byNonce) {
       if (nonce < next) this.remove(tx, hashOf(tx) === hash ? undefined : replaced(hash));
     }
-  }
-
-  private endTurn(sender: string): void {
-    const queue = this.queues.get(sender);
-    if (queue === undefined) return;
-    this.queues.delete(sender);
-    this.queues.set(sender, queue);
-    // With free gas, it is enough to move the sender's first transaction, because its later ones never rank higher.
-    const [first] = consecutive(queue);
-    if (first !== undefined) this.places.set(first, this.nextPlace++);
   }
 
   private forgetDrop(hash: Hex): void {
