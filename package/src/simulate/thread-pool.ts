@@ -9,7 +9,7 @@
 
 import { AsyncResource, createHook } from "node:async_hooks";
 import crypto from "node:crypto";
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from "node:timers";
 
 import { type AppProcess, outside, running } from "./app-process.ts";
 import { escape, functionsOf } from "./escapes.ts";
@@ -76,10 +76,12 @@ export function isOfAddon(type: string, resource: object): boolean {
  */
 export function awaitCallback(process: AppProcess, asyncId: number, type: string): void {
   const finished = new Promise<void>((resolve) => {
+    let lastChance: NodeJS.Immediate | undefined;
     const end = (id: number): void => {
       if (id !== asyncId) return;
       hook.disable();
       clearTimeout(timer);
+      clearImmediate(lastChance);
       resolve();
     };
     const giveUp = (): void => {
@@ -89,7 +91,9 @@ export function awaitCallback(process: AppProcess, asyncId: number, type: string
     // Newer versions of Node call an addon's callback without the async context in which its work began.
     const before = (id: number): void => (id === asyncId ? running.enterWith(process) : undefined);
     const hook = createHook({ before, after: end, destroy: end }).enable();
-    const timer = outside(() => setTimeout(giveUp, CALLBACK_MS));
+    // Loading a large application can block the thread for the whole time. Node then runs timers before it collects the
+    // work that has finished meanwhile, so we give up only at the end of that turn of the event loop.
+    const timer = outside(() => setTimeout(() => void (lastChance = setImmediate(giveUp)), CALLBACK_MS));
   });
   process.world.waitFor(finished);
 }
