@@ -40,9 +40,10 @@ export class SqliteMachine {
       ${SCHEMA}`);
   }
 
-  // After a restart, the replica continues with the command after this one.
+  // After a restart, the replica continues with the command after this one. Position 0 means that the machine is empty,
+  // so rows from before the first command count as position 1.
   position() {
-    return Number(this.db.prepare("SELECT position FROM _replica").pluck().get());
+    return Number(this.db.prepare("SELECT max(position, EXISTS (SELECT * FROM seats)) FROM _replica").pluck().get());
   }
 
   // Members compare this checksum of all rows that were written, and so notice if one of them computes something else.

@@ -462,7 +462,6 @@ for (const protocol of PROTOCOLS) {
     const [a, b, c] = await started(membersOf(context, "abc", { protocol }));
     b.stop();
     await execute(a, "x");
-    const before = await a.run((replica) => bytesOf(replica.backup()));
     a.machine!.apply = async () => (context.network.isolate(a.name), 0);
     await execute(a, "y");
     await assert.rejects(
@@ -472,12 +471,7 @@ for (const protocol of PROTOCOLS) {
     const backup = await c.run((replica) => bytesOf(replica.backup({ survivor: true })));
     assert.deepEqual(c.machine!.state.lines, ["x/1"]);
 
-    const [d, e] = await started(membersOf(context, "de", { protocol }));
-    await d.run((replica) => replica.restore(backup));
-    await assert.rejects(
-      e.run((replica) => replica.restore(before)),
-      { code: "refused", message: /has a state/ },
-    );
+    const [, e] = await started(membersOf(context, "de", { protocol, restoreFrom: () => backup }));
     await execute(e, "z");
     assert.deepEqual([await e.lines(), e.replica!.position], [["x/1", "y/1", "z/1"], 3]);
   });

@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 
 import type { TraceFile } from "@quorate/lab";
 
+import { withoutStarts } from "./modules.ts";
 import type { Line } from "./recording.ts";
 import type { Outcome } from "./run.ts";
 import { TEST } from "./world.ts";
@@ -15,63 +16,109 @@ import { TEST } from "./world.ts";
  * The error message shortens a long timeline. It shows the last `LAST_LINES` lines, and `NEAR_FAULT` lines before and
  * after each fault.
  */
-const LAST_LINES = 30;
+const LAST_LINES = 60;
 const NEAR_FAULT = 6;
+
+interface Files {
+  timelineFile?: string;
+  traceFile?: string;
+}
 
 /** The error with which `simulate` rejects. Its `cause` is the error that your code threw. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
-  /** Pass this as the `seed` option to repeat the failure. */
+  /** Put this into the environment variable `QUORATE_SEED` to repeat the failure. */
   readonly seed: number;
   /** The injected faults that are needed to reproduce the failure, each as a sentence. */
   declare readonly faults: readonly string[];
   /** Everything that the hosts did, line by line. */
   declare readonly timeline: readonly string[];
+  /** A text file with the whole timeline. There is none if no timeline was recorded, or after an escape. */
+  declare readonly timelineFile: string | undefined;
   /** The file that `quorate lab` opens. There is none if the run could not be repeated. */
   declare readonly traceFile: string | undefined;
 
   /** @internal */
-  constructor(message: string, outcome: Outcome, traceFile?: string) {
+  constructor(message: string, outcome: Outcome, { timelineFile, traceFile }: Files = {}) {
     super(message, outcome.failure && { cause: outcome.failure.error });
     this.seed = outcome.seed;
     // These properties are not enumerable, because test runners would otherwise print them a second time.
     Object.defineProperties(this, {
       faults: { value: outcome.injected.map(({ text }) => text) },
       timeline: { value: timelineText(outcome.timeline) },
+      timelineFile: { value: timelineFile },
       traceFile: { value: traceFile },
     });
   }
 }
 
 const ID_ADVICE =
-  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed.";
-const STATE_ADVICE = `Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
+const STATE_ADVICE = `If the test uses PostgreSQL, the server may have given a contended row to another statement, which is no fault of the test. Otherwise, some state outlives a run, such as a counter or a cache in a shared module or on globalThis. Create it inside the test's function or in the modules of an entry file, or name its package in ownPackages. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+const START_ADVICE =
+  "Check that the test waits for that server, and that its entry file reaches its call of listen. A condition on NODE_ENV may skip the call, because hosts inherit the test runner's variables unless the env option sets them.";
+
+type Replay = "same" | "similar" | "different" | "spoiled";
+
+const REPLAYS: Record<Replay, readonly string[]> = {
+  same: [],
+  similar: [`The seed failed in the same way when it was repeated, but its timing differed. ${STATE_ADVICE}`],
+  different: [`The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`],
+  spoiled: [
+    "A seed that passed earlier now fails too, so a run has left something behind, such as a crashed host's transaction in a fake database. Create such state inside the test's function, or use the postgres option.",
+  ],
+};
 
 /**
- * Describes a failed run, and writes its trace if it has one.
- * @param faultsBefore - The number of faults before shrinking.
- * @param isRepeatable - Whether the seed failed in the same way each time.
+ * Describes a failed run, and writes its timeline and its trace to files.
+ * @param replay - What happened when the seed was run again.
+ * @param shrinking - How many faults the run had before shrinking, and whether shrinking came to its end.
  */
-export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: boolean): SimulationFailure {
+export function failureOf(
+  outcome: Outcome,
+  replay: Replay,
+  shrinking?: { readonly faultsBefore: number; readonly isComplete: boolean },
+): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
-  const traceFile = outcome.trace.length === 0 ? undefined : writeTrace(outcome);
+  // If a server has failed by itself, its error already says why it did not listen.
+  const unstarted = outcome.unstarted.includes(failure?.node ?? TEST) ? [] : outcome.unstarted;
+  const files = writeFiles(outcome);
+  const { timelineFile, traceFile } = files;
+  const count = `${injected.length} of ${shrinking?.faultsBefore ?? injected.length}`;
+  const faultsTitle =
+    shrinking?.isComplete === true
+      ? `Faults that matter (${count}):`
+      : `Faults (${count}; shrinking did not finish, so some may not matter):`;
   const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
   const lines = [
     `Seed ${seed} failed${where} after ${endMs} ms of virtual time:`,
     indented(errorText(outcome)),
     "",
-    injected.length === 0
-      ? "It fails without any injected fault."
-      : `Faults that matter (${injected.length} of ${faultsBefore}):`,
+    injected.length === 0 ? "It fails without any injected fault." : faultsTitle,
     ...injected.map(({ text }) => indented(text)),
     "",
     ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
-    isRepeatable
-      ? `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`
-      : `The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`,
+    ...(injected.length === 0 && unstarted.length > 0
+      ? [`These hosts had not begun to listen: ${unstarted.join(", ")}. ${START_ADVICE}`]
+      : []),
+    ...REPLAYS[replay],
+    `${replay === "same" ? "Repeat" : "Try to repeat"} it with QUORATE_SEED=${seed} in the environment.`,
+    ...(timelineFile === undefined ? [] : [`Read the whole timeline in ${timelineFile}`]),
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
-  return new SimulationFailure(lines.join("\n"), outcome, traceFile);
+  return new SimulationFailure(lines.join("\n"), outcome, files);
+}
+
+/** Describes a server that has listened in no run. `outcome` is that of a run without injected faults. */
+export function unstartedFailure(name: string, outcome: Outcome): SimulationFailure {
+  const lines = [
+    `The host "${name}" never listened, in any seed or in a run without injected faults.`,
+    `${START_ADVICE} If the host is not meant to listen in this test, pass { listens: false }.`,
+    "",
+    `Timeline of seed ${outcome.seed} without injected faults:`,
+    ...excerptOf(outcome.timeline),
+  ];
+  return new SimulationFailure(lines.join("\n"), outcome, writeFiles(outcome));
 }
 
 /**
@@ -80,7 +127,9 @@ export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: 
  */
 export function repetitionWarning(first: Outcome, second: Outcome): string | undefined {
   const hasTiming = first.schedule === second.schedule;
-  const difference = differenceOf(first, second, ({ atMs, node, text }) => (hasTiming ? text : `${atMs} ${node}`));
+  const difference = differenceOf(first, second, ({ atMs, node, text }) =>
+    hasTiming ? withoutStarts(text) : `${atMs} ${node}`,
+  );
   if (hasTiming && difference.length === 0) return undefined;
   const title = hasTiming
     ? `Seed ${first.seed} repeats its timing, but not all of its values, so a failure that depends on them may not repeat.`
@@ -129,9 +178,10 @@ function indented(text: string): string {
   return text.replaceAll(/^(?=.)/gm, "  ");
 }
 
-/** Writes the file for the lab. Returns `undefined` if that fails, since the test's own failure matters more. */
-function writeTrace(outcome: Outcome): string | undefined {
-  const { seed, nodes, members, trace, injected } = outcome;
+/** Writes what the run has recorded into a new temporary folder. */
+function writeFiles(outcome: Outcome): Files {
+  const { seed, nodes, members, trace, timeline, injected } = outcome;
+  if (timeline.length + trace.length === 0) return {};
   const content: TraceFile = {
     format: "quorate-trace-1",
     title: `Seed ${seed}`,
@@ -144,10 +194,14 @@ function writeTrace(outcome: Outcome): string | undefined {
   };
   try {
     const directory = mkdtempSync(path.join(tmpdir(), "quorate-simulation-"));
-    const file = path.join(directory, `seed-${seed}.trace.json`);
-    writeFileSync(file, JSON.stringify(content));
-    return file;
+    const timelineFile = path.join(directory, `seed-${seed}.timeline.txt`);
+    writeFileSync(timelineFile, `${timelineText(timeline).join("\n")}\n`);
+    if (trace.length === 0) return { timelineFile };
+    const traceFile = path.join(directory, `seed-${seed}.trace.json`);
+    writeFileSync(traceFile, JSON.stringify(content));
+    return { timelineFile, traceFile };
   } catch {
-    return undefined;
+    // The test's own failure matters more than a full disk.
+    return {};
   }
 }

@@ -6,6 +6,7 @@ import { releaseAbortSignals } from "./abort-signals.ts";
 import { AppHost } from "./app-host.ts";
 import { type FaultKind, Faults, type Injected, type Listed, type Timing } from "./faults.ts";
 import type { Self } from "./interfaces.ts";
+import type { Database } from "./postgres/database.ts";
 import type { Line } from "./recording.ts";
 import { type Detail, TEST, World } from "./world.ts";
 
@@ -13,6 +14,7 @@ import { type Detail, TEST, World } from "./world.ts";
 export interface Scenario {
   readonly kinds: readonly FaultKind[];
   readonly timeLimitMs: number;
+  readonly database: Database | undefined;
   readonly main: (world: World, faults: Faults, self: Self) => unknown;
 }
 
@@ -20,6 +22,7 @@ export interface Outcome {
   readonly seed: number;
   readonly failure: World["failure"];
   readonly endMs: number;
+  readonly steps: number;
   /** A hash of which host took a step at what time. */
   readonly schedule: number;
   /** The faults that had an effect, in the order of their effects. */
@@ -27,6 +30,10 @@ export interface Outcome {
   readonly nodes: readonly string[];
   /** The nodes that are members of the cluster, as opposed to hosts with the user's code. */
   readonly members: readonly string[];
+  /** The hosts that have listened at some time during the run. */
+  readonly listened: readonly string[];
+  /** The hosts whose program ought to listen, but never did during the run. */
+  readonly unstarted: readonly string[];
   readonly timeline: readonly Line[];
   readonly trace: readonly TraceEvent[];
 }
@@ -39,6 +46,7 @@ export async function runOnce(
   listed?: readonly Listed[],
   timing: Timing = "time",
 ): Promise<Outcome> {
+  await scenario.database?.reset();
   const world = new World(seed, detail);
   const faults = new Faults(world);
   if (listed === undefined) faults.injectRandomly(scenario.kinds);
@@ -54,16 +62,21 @@ export async function runOnce(
     timeLimitMs,
     (isIdle) => stuck(world, isIdle, timeLimitMs),
   );
-  for (const node of world.nodes.values()) if (node instanceof AppHost) node.stop();
+  const hosts = [...world.nodes.values()].filter((node) => node instanceof AppHost);
+  for (const host of hosts) host.stop();
+  const listened = hosts.filter(({ process }) => process.tcp.history.hasListened);
   releaseAbortSignals(world);
   return {
     seed,
     failure: world.failure,
     endMs: world.now,
+    steps: world.simulation.steps,
     schedule: world.schedule,
     injected: faults.injected,
     nodes: world.simulation.nodes,
     members: world.simulation.nodes.filter((name) => !(world.node(name) instanceof AppHost)),
+    listened: listened.map(({ handle }) => handle.name),
+    unstarted: hosts.filter((host) => host.isServer && !listened.includes(host)).map(({ handle }) => handle.name),
     timeline: world.timeline,
     trace: world.trace?.finish() ?? [],
   };

@@ -9,7 +9,7 @@
 
 import { AsyncResource, createHook } from "node:async_hooks";
 import crypto from "node:crypto";
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from "node:timers";
 
 import { type AppProcess, outside, running } from "./app-process.ts";
 import { escape, functionsOf } from "./escapes.ts";
@@ -24,8 +24,8 @@ interface ZlibHandle {
   readonly writeSync: Callback;
 }
 
-/** How long virtual time waits for the work of a native addon, in real milliseconds. */
-const ADDON_MS = 30_000;
+/** How long virtual time waits for a file or a native addon, in real milliseconds. */
+const CALLBACK_MS = 30_000;
 
 /** Takes over the functions that return a promise for work on other threads. */
 export function patchThreadPool(patches: Patches): void {
@@ -67,29 +67,33 @@ export function adoptCryptoJob(process: AppProcess, job: object): void {
 
 /** Whether a native addon has created this resource. Node's other types are in capitals, and scripts use `AsyncResource`. */
 export function isOfAddon(type: string, resource: object): boolean {
-  return type !== "TickObject" && /[a-z]/.test(type) && !(resource instanceof AsyncResource);
+  return /[a-z]/.test(type) && !(resource instanceof AsyncResource);
 }
 
 /**
- * Stops virtual time until an addon, such as bcrypt, has called back with the result of its work. We cannot reach its
- * callback, so unlike Node's own results, this one is not held back for a step of its host.
+ * Stops virtual time until a file has been read, or until an addon such as bcrypt has done its work. We cannot reach
+ * the callback, so unlike the results of `node:crypto`, this one is not held back for a step of its host.
  */
-export function awaitAddon(process: AppProcess, asyncId: number, type: string): void {
+export function awaitCallback(process: AppProcess, asyncId: number, type: string): void {
   const finished = new Promise<void>((resolve) => {
+    let lastChance: NodeJS.Immediate | undefined;
     const end = (id: number): void => {
       if (id !== asyncId) return;
       hook.disable();
       clearTimeout(timer);
+      clearImmediate(lastChance);
       resolve();
     };
     const giveUp = (): void => {
-      escape(process, "another thread", `the native addon's ${type}`);
+      escape(process, "another thread", `${type} has not ended within ${CALLBACK_MS} ms`);
       end(asyncId);
     };
     // Newer versions of Node call an addon's callback without the async context in which its work began.
     const before = (id: number): void => (id === asyncId ? running.enterWith(process) : undefined);
     const hook = createHook({ before, after: end, destroy: end }).enable();
-    const timer = outside(() => setTimeout(giveUp, ADDON_MS));
+    // Loading a large application can block the thread for the whole time. Node then runs timers before it collects the
+    // work that has finished meanwhile, so we give up only at the end of that turn of the event loop.
+    const timer = outside(() => setTimeout(() => void (lastChance = setImmediate(giveUp)), CALLBACK_MS));
   });
   process.world.waitFor(finished);
 }

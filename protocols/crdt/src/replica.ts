@@ -18,20 +18,20 @@ import { type CausalContext, CausalContext as Context } from "./causal/context.t
 import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
-import { join, Leaf, type Node, type Store } from "./causal/stores.ts";
-import { changesSince, recordRemovals } from "./catch-up.ts";
+import { join, Leaf, type Node, purge, type Store } from "./causal/stores.ts";
+import { changesSince, deferSearch, recordRemovals } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
-import { Audience, type ChangeListener, type Connection } from "./observe/audience.ts";
-import { wellFormed } from "./values.ts";
+import { Audience, type ChangeListener, type Connection, type UpdateListener } from "./observe/audience.ts";
+import { checkActor } from "./values.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
 /** Limits for received changes. */
 export interface Limits {
   /**
-   * Maximum number of actors, including past ones, each of which has an entry in every full state. It can be at most
-   * 65,536.
+   * Maximum number of actors that have ever edited, each of which has an entry in every full state. It includes this
+   * replica's own actor from its first edit on. The default, 65,535, is also the highest value.
    */
   readonly actors: number;
   /** Maximum number of gaps. A gap arises when an actor's dots are merged before earlier ones. */
@@ -44,7 +44,15 @@ export interface Limits {
   readonly aheadMs: number;
 }
 
-export const LIMITS: Limits = Object.freeze({ actors: 16_384, gaps: 4_096, aheadCounters: 2 ** 32, aheadMs: 60_000 });
+/** One index stays free, so that a new actor can load a state that has reached this limit. */
+const MAX_ACTORS = INDEXES - 1;
+
+export const LIMITS: Limits = Object.freeze({
+  actors: MAX_ACTORS,
+  gaps: 4_096,
+  aheadCounters: 2 ** 32,
+  aheadMs: 60_000,
+});
 
 /**
  * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
@@ -71,14 +79,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    if (typeof actor !== "string" || actor === "" || wellFormed(actor) !== actor) {
-      throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
-    }
+    checkActor(actor);
     if (typeof (type as Partial<AnyType> | undefined)?.read !== "function") {
       throw new TypeError(`the type is ${shownValue(type)}, but must be a schema, such as counter or map({ … })`);
     }
     this.limits = withDefaults(LIMITS, limits, {}, "limits");
-    checkWholeNumber("limits.actors", limits.actors, 1, INDEXES);
+    checkWholeNumber("limits.actors", limits.actors, 1, MAX_ACTORS);
     for (const [name, limit] of Object.entries(limits)) {
       if (limit < 0) throw new RangeError(`limits.${name} is ${limit}, but must not be negative`);
     }
@@ -92,19 +98,27 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    *
    * @param actor - Normally a new one. The original actor is safe only if the bytes hold every edit that it has ever
    *   sent. Otherwise new edits get the numbers of the lost ones, and replicas can differ for good without an error.
+   * @param saved - The result of `encode`, or an array of that and the later updates from `onUpdate`, in their order.
+   * @param limits - The limits for later changes. They do not apply to `saved`, so whatever was saved can be loaded.
    * @throws CrdtError `wrongType` if a field has another type in the bytes, `malformed` if they are damaged, and `gap`
    *   if they hold only the changes since some version.
    */
   static decode<Value, Handle>(
     type: Type<Value, Handle>,
     actor: Actor,
-    bytes: Uint8Array,
+    saved: Uint8Array | readonly Uint8Array[],
     limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    const incoming = replica.read(bytes);
-    replica.checkReached(incoming.after);
-    replica.take(incoming);
+    const removed = new Context();
+    for (const [i, bytes] of [saved].flat().entries()) {
+      const incoming = replica.read(bytes);
+      replica.checkReached(incoming.after);
+      // The first update meets an empty state, so it has nothing to search.
+      if (i > 0) deferSearch(incoming, removed);
+      replica.take(incoming);
+    }
+    replica.purge(removed);
     replica.state.markPublished();
     return replica;
   }
@@ -138,7 +152,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   mutate(edit: (handle: Handle) => void, wallMs: number = 0): void {
-    this.state.begin(wallMs);
+    this.begin(wallMs);
     try {
       edit(this.root);
     } finally {
@@ -146,7 +160,21 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     }
   }
 
+  /**
+   * Returns the local edits that have not been handed out yet, or `undefined` if there are none.
+   * @throws TypeError while the replica has an `onUpdate` listener or is connected by `sync`, because those take each
+   *   edit as it is made. Get the bytes from `onUpdate` instead, which can have any number of listeners.
+   */
   delta(): Uint8Array | undefined {
+    if (this.audience?.takesDeltas === true) {
+      throw new TypeError(
+        "delta cannot be used together with onUpdate or sync; send the bytes from an onUpdate listener instead",
+      );
+    }
+    return this.takeDelta();
+  }
+
+  private takeDelta(): Uint8Array | undefined {
     const { state } = this;
     const { touched, pending: context, made: taken, pendingWritten: written } = state;
     if (touched === undefined) return undefined;
@@ -186,13 +214,23 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
    * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
    *
+   * @param bytes - One update, or an array of them in their order. A result of `encode` that overwrites or removes
+   *   something takes a pass over the whole state, but those in an array share one pass, and one call of each observer.
    * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
-   * @throws CrdtError if the bytes cannot be merged. The replica is then unchanged.
+   * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay merged.
    */
-  merge(bytes: Uint8Array | undefined, wallMs?: number): boolean {
-    if (bytes === undefined || !this.join(bytes, wallMs)) return false;
-    this.audience?.merged(bytes);
-    return true;
+  merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
+    if (bytes === undefined) return false;
+    const updates: readonly Uint8Array[] = Array.isArray(bytes) ? bytes : [bytes];
+    const removed = updates.length > 1 ? new Context() : undefined;
+    const merged: Uint8Array[] = [];
+    try {
+      for (const update of updates) if (this.join(update, wallMs, removed)) merged.push(update);
+    } finally {
+      if (removed !== undefined) this.purge(removed);
+      if (merged.length > 0) this.audience?.merged(merged);
+    }
+    return merged.length > 0;
   }
 
   /**
@@ -212,12 +250,29 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   /**
+   * Calls `listener` with the bytes of each edit, and of each merge that brings something new. Append them to your
+   * storage instead of saving the whole state each time, and pass them all to `Replica.decode` to load the replica.
+   *
+   * It works beside `sync`. While there is a listener, `delta` throws.
+   *
+   * @returns a function that removes the listener.
+   * @example
+   * const saved = [replica.encode()];
+   * replica.onUpdate((update) => saved.push(update));
+   */
+  onUpdate(listener: UpdateListener, ...more: never[]): () => void {
+    refuseOptions(more, "to remove the listener, call the function that this call returns");
+    checkFunction("listener", listener);
+    return this.openAudience().onUpdate(listener);
+  }
+
+  /**
    * Keeps this replica in step with another one over a channel that delivers messages in order, such as a WebSocket.
    * Both sides call `sync`. They first exchange what the other lacks, and then every change as it happens. Changes from
    * one connection are forwarded to the others, so a server needs one replica and one connection for each client.
    *
-   * If the channel breaks, close the connection and call `sync` again on the next channel. Connections call `delta`
-   * themselves, so do not use both on one replica.
+   * If the channel breaks, close the connection and call `sync` again on the next channel. While the replica is
+   * connected, `delta` throws.
    *
    * @param send - Sends a message to the other side. It is first called before `sync` returns, so it must not deliver
    *   the message synchronously. If it throws, so does the call that made the change, and the next message also carries
@@ -243,7 +298,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       quiet: frontier.includes(state.version) && this.gaps === 0,
     };
     const { version } = state;
-    state.begin(0);
+    this.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     const edited = state.end();
     // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
@@ -258,16 +313,28 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     return new Cursor(this.state, this.type);
   }
 
+  /** Begins a change, unless it would add this replica's actor to a state that has no room for another. */
+  private begin(wallMs: number): void {
+    const { state, limits } = this;
+    if (!this.hasEdited && state.actors.length > limits.actors) throw tooManyActors(limits.actors);
+    state.begin(wallMs);
+    state.positions.sweepIfDue(state.root);
+  }
+
+  private get hasEdited(): boolean {
+    return this.state.context.highest(0) > 0;
+  }
+
   private openAudience(): Audience {
     return (this.audience ??= new Audience(this.type, this.state, {
-      delta: () => this.delta(),
+      delta: () => this.takeDelta(),
       encode: (since) => this.encode(since),
       join: (bytes, wallMs) => this.join(bytes, wallMs),
     }));
   }
 
-  /** Merges without telling listeners and connections. */
-  private join(bytes: Uint8Array, wallMs: number | undefined): boolean {
+  /** Merges without telling listeners and connections. If the caller passes `removed`, it must call {@link purge}. */
+  private join(bytes: Uint8Array, wallMs: number | undefined, removed?: CausalContext): boolean {
     const before = this.state.actors.length;
     try {
       const incoming = this.read(bytes);
@@ -276,7 +343,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
         this.state.uninternAfter(before);
         return false;
       }
+      const { length } = this.state.actors;
+      const editors = this.hasEdited ? length : length - 1;
+      if (length > before && editors > this.limits.actors) throw tooManyActors(this.limits.actors);
       this.check(incoming, wallMs);
+      if (removed !== undefined) deferSearch(incoming, removed);
       this.take(incoming);
       return true;
     } catch (error) {
@@ -286,11 +357,10 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   private read(bytes: Uint8Array): Incoming {
-    return read(bytes, this.stored, (actor) => {
-      const full = this.state.actors.length >= this.limits.actors;
-      if (full && !this.state.indexes.has(actor)) {
-        throw new CrdtError("tooManyActors", `more than ${this.limits.actors} actors`);
-      }
+    const { positions, root } = this.state;
+    positions.sweepIfDue(root);
+    return read(bytes, this.stored, positions, (actor) => {
+      if (this.state.actors.length === INDEXES && !this.state.indexes.has(actor)) throw tooManyActors(MAX_ACTORS);
       return this.state.intern(actor);
     });
   }
@@ -304,6 +374,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.context.merge(context);
     state.taken.merge(taken);
     state.witness(written);
+  }
+
+  /** Removes the dots that `deferSearch` has collected. */
+  private purge(removed: CausalContext): void {
+    if (removed.size > 0) purge(this.state.root, removed);
   }
 
   /** Validates everything before anything is merged. */
@@ -340,6 +415,13 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 }
 
+function tooManyActors(limit: number): CrdtError {
+  return new CrdtError(
+    "tooManyActors",
+    `at most ${limit} actors can edit one value; continue with an earlier actor, or copy the value into a new replica`,
+  );
+}
+
 /** Whether the union of two contexts has more gaps than the limit. */
 function exceeds(limit: number, seen: CausalContext, heard: CausalContext): boolean {
   // The union has at most as many gaps as both contexts together, and that sum is rarely near the limit.
@@ -351,11 +433,12 @@ function exceeds(limit: number, seen: CausalContext, heard: CausalContext): bool
 }
 
 /**
- * Throws `duplicateActor` if the two stores have different items for one dot. A dot identifies one change, so two
- * replicas must have used the same actor.
+ * Throws `duplicateActor` if the two stores have different items or positions for one dot. A dot identifies one
+ * change, so two replicas must have used the same actor.
  */
 function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   if (!(theirs instanceof Leaf)) {
+    if (theirs.position !== undefined && theirs.position !== (mine as Node).position) throw reusedDot();
     for (const [key, their] of theirs.children) {
       const child = (mine as Node).children.get(key);
       if (child !== undefined) checkSame(type.child(key), child, their);
@@ -366,12 +449,15 @@ function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   const { dots, items } = mine as Leaf;
   for (const [i, dot] of theirs.dots.entries()) {
     const at = dots.indexOf(dot);
-    if (at < 0 || isSame(items[at], theirs.items[i])) continue;
-    throw new CrdtError(
-      "duplicateActor",
-      "two different changes have the same dot, so two replicas use the same actor: one of them must change its actor",
-    );
+    if (at >= 0 && !isSame(items[at], theirs.items[i])) throw reusedDot();
   }
+}
+
+function reusedDot(): CrdtError {
+  return new CrdtError(
+    "duplicateActor",
+    "two different changes have the same dot, so two replicas use the same actor: one of them must change its actor",
+  );
 }
 
 /** Compares two items by their JSON text, which works because items are JSON with little nesting. */

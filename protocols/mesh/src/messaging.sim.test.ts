@@ -45,6 +45,44 @@ test("a member that was cut off for minutes reports what it has missed, and goes
   assert.deepEqual(mesh.received.get("c"), ["1", "missed 2", "4"]);
 });
 
+// The simulated members have half of a real member's buffer, so 40,000 messages here stand for 80,000.
+for (const { title, latencyMs, padding, cutOff, total } of [
+  {
+    title: "a member gets all 40,000 small messages that were published one by one during a partition",
+    latencyMs: 1,
+    padding: 20,
+    cutOff: 40_000,
+    total: 40_000,
+  },
+  {
+    title: "after a break, a member with a round trip of 400 ms catches up with a publisher that stays busy",
+    latencyMs: 200,
+    padding: 500,
+    cutOff: 4000,
+    total: 24_000,
+  },
+]) {
+  test(title, () => {
+    const mesh = new Deployment(["a", "b"], 1, [latencyMs, latencyMs]);
+    const { simulation } = mesh;
+    mesh.join("a", "b");
+    simulation.runFor(3000);
+    simulation.partition(["b"]);
+    for (let i = 1; i <= total; i++) {
+      mesh.request("a", { type: "publish", topic: "news", data: `${i}`.padEnd(padding) });
+      // Two messages are published in each millisecond, each in a turn of its own.
+      simulation.runFor(i % 2);
+      if (i === cutOff) simulation.heal();
+    }
+    const received = mesh.received.get("b")!;
+    mesh.runUntil("b has the last message", () => Number(received.at(-1)) === total);
+    assert.equal(
+      received.find((text, at) => Number(text) !== at + 1),
+      undefined,
+    );
+  });
+}
+
 test("a new member receives the messages from its join on, and no earlier ones", () => {
   const mesh = started("a", "b");
   mesh.publish("a", "before");
@@ -124,21 +162,23 @@ for (const size of [3, 6, 12]) {
   });
 }
 
-test("sustained messages share packets, and an occasional one does not wait behind sustained writes", () => {
-  const mesh = new Deployment(["a", "b"], 1, [1, 1]);
-  mesh.join("a", "b");
-  for (let i = 0; i < 1000; i++) mesh.publish("a", "1");
-  mesh.simulation.runFor(21);
-  assert.equal(mesh.received.get("b")!.length, 1000);
-  assert.ok(mesh.sent.get("published")! < 300, `${mesh.sent.get("published")} packets in five seconds`);
-  for (let i = 1; i <= 3000; i++) {
-    mesh.request("a", { type: "increment", collection: VISITS, amount: 1 });
-    mesh.simulation.runFor(1);
-    if (i % 500 !== 0) continue;
-    mesh.publish("a", `${i}`);
-    assert.equal(mesh.received.get("b")!.at(-1), `${i}`);
-  }
-});
+for (const [size, hops] of [
+  [3, 1],
+  [20, 8],
+] as const) {
+  test(`among ${size} members, sustained writes and messages take only the network's time`, () => {
+    const mesh = new Deployment(named(size), 1, [1, 1]);
+    mesh.join(...named(size));
+    mesh.simulation.runFor(3000);
+    for (let i = 1; i <= 200; i++) {
+      if (i <= 100) mesh.request("n0", { type: "increment", collection: VISITS, amount: 1 });
+      else mesh.request("n0", { type: "publish", topic: "news", data: "1" });
+      mesh.simulation.runFor(hops + 1);
+      for (const node of mesh.running)
+        assert.equal(mesh.at(node).replica.store.count(VISITS) + mesh.received.get(node)!.length, i);
+    }
+  });
+}
 
 test("the broadcast tree settles while all members write over a slow network", () => {
   const nodes = Array.from({ length: 24 }, (_, i) => `n${i}`);

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { test } from "node:test";
 
-import { parseAddress } from "@quorate/net";
+import { type Address, ListenError, parseAddress, Port } from "@quorate/net";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
@@ -83,6 +83,7 @@ test("a member whose clock is far from the others' warns", async (t) => {
   const b = await member(t, "b", { seeds: [a.address], logger });
   await b["member"].request({ type: "clock", wallMs: Date.now() + 3_600_000 });
   assert.match(await logger.of("clock"), /clock is 3[56]\d\d\.\d s ahead of the other members/);
+  assert.ok(b.hasClockSkew);
 });
 
 test("the presence of a crashed member leaves no names behind", async (t) => {
@@ -96,6 +97,31 @@ test("the presence of a crashed member leaves no names behind", async (t) => {
   await until("the crash is noticed", () => b.presence("room/1").list.length === 0);
   assert.deepEqual(b.names("room/"), []);
   b.counter("room/1").increment();
+});
+
+test("tracking, listing and news of members read none of a crashed member's presence", async (t) => {
+  const a = await member(t, "a", { pruneAfterMs: 600_000 });
+  for (let i = 0; i < 100; i++) a.presence("online").track(`gone ${i}`, {});
+  const b = await member(t, "b", { seeds: [a.address], pruneAfterMs: 600_000 });
+  const table: Record<"get" | "keys" | "forEach", (...args: unknown[]) => unknown> =
+    b["member"].node.replica.store["table"];
+  const get = t.mock.method(table, "get").mock;
+  const [keys, forEach] = [t.mock.method(table, "keys").mock, t.mock.method(table, "forEach").mock];
+  await a["member"].stop();
+  const successor = await member(t, "successor", { listen: a.address, seeds: [b.address], pruneAfterMs: 600_000 });
+  await until("the crash is noticed", () => b.members.every(({ name }) => name !== "a"));
+  for (const calls of [get, keys, forEach]) calls.resetCalls();
+
+  b.presence("online").track("ada", {});
+  successor.presence("online").track("ada", {});
+  successor.setTags({ state: "ready" });
+  await Promise.all([successor.replicated(2), once(b, "update")]);
+  assert.deepEqual(
+    b.presence("online").list.map((entry) => entry.member),
+    ["b", "successor"],
+  );
+  assert.deepEqual(new Set(get.calls.map((call) => call.arguments[1])), new Set(["ada"]));
+  assert.deepEqual([keys.callCount(), forEach.callCount()], [0, 0]);
 });
 
 test("handlers of connections that close at shutdown can untrack", async (t) => {
@@ -120,12 +146,50 @@ test("concurrent writes are siblings, and an add wins over a concurrent delete",
   b.set("users").add("u7");
   await Promise.all([a.replicated(2), b.replicated(2)]);
   for (const mesh of [a, b]) {
-    assert.deepEqual(mesh.register("cart").values, [1, 2]);
+    assert.deepEqual(new Set(mesh.register("cart").values), new Set([1, 2]));
     assert.ok(mesh.set("users").has("u7"));
   }
   b.register("cart").set(3);
   await b.replicated(2);
   assert.deepEqual(a.register("cart").values, [3]);
+});
+
+test("the later of two concurrent values comes first, and all members break a tie alike", async (t) => {
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address] });
+  const nowMs = Date.now();
+  const clock = t.mock.method(Date, "now");
+  for (const laterMs of [20, 0, -20]) {
+    clock.mock.mockImplementation(() => nowMs);
+    a.register(`${laterMs}`).set("a");
+    clock.mock.mockImplementation(() => nowMs + laterMs);
+    b.register(`${laterMs}`).set("b");
+  }
+  clock.mock.restore();
+  await Promise.all([a.replicated(2), b.replicated(2)]);
+  for (const mesh of [a, b])
+    assert.deepEqual(
+      ["20", "0", "-20"].map((name) => mesh.register<string>(name).values.join("")),
+      ["ba", "ab", "ab"],
+    );
+});
+
+test("the writes and the messages of one turn leave at its end, in one batch each", async (t) => {
+  const a = await member(t, "a");
+  await member(t, "b", { seeds: [a.address] });
+  const sent: string[] = [];
+  dropMessages(t, ({ type }) => {
+    if (type === "written" || type === "published") sent.push(type);
+    return false;
+  });
+  for (let turn = 0; turn < 100; turn++) {
+    for (const name of ["x", "y"]) {
+      a.counter(name).increment();
+      a.publish("news", name);
+    }
+    await new Promise(setImmediate);
+    assert.deepEqual(sent.splice(0), ["written", "published"]);
+  }
 });
 
 test("a listener reads its own writes", async (t) => {
@@ -175,6 +239,18 @@ test("a wrong or missing secret is an error", async (t) => {
   assert.equal(a.members.length, 1);
 });
 
+test("a member that listens on both IP versions names an IPv4 peer by its IPv4 address", async (t) => {
+  const logger = new Warnings();
+  const a = await member(t, "a", {
+    listen: "[::]:0",
+    advertise: "127.0.0.1:0",
+    secret: "a secret of the mesh",
+    logger,
+  });
+  await assert.rejects(member(t, "b", { seeds: [a.address] }), { reason: "wrongSecret" });
+  assert.match(await logger.of("wrongSecret"), /^127\.0\.0\.1:\d+ has a different secret/);
+});
+
 test("a seed with another secret is an error, although another seed has answered", async (t) => {
   const secret = "a mistyped secret";
   const [old, fresh] = await Promise.all([
@@ -189,6 +265,16 @@ test("a seed that has failed causes a warning, although another one has answered
   await gone.close();
   await member(t, "b", { seeds: [gone.address, a.address], logger });
   assert.ok((await logger.of("unreachable")).startsWith(`some seeds have not answered (${gone.address}: unreachable)`));
+});
+
+test("a member listens on IPv4 alone if the machine has no IPv6", async (t) => {
+  const listen = Reflect.get(Port.prototype, "listen");
+  const { mock } = t.mock.method(Port.prototype, "listen", async function (this: Port, address: Address) {
+    if (address.host === "::") throw new ListenError(address, new Error("address family not supported"));
+    return listen.call(this, { host: "127.0.0.1", port: 0 });
+  });
+  await member(t, "a", { listen: undefined, secret: "a secret of the mesh" });
+  assert.deepEqual(mock.calls[1]!.arguments, [{ host: "0.0.0.0", port: 7946 }]);
 });
 
 test("values are not readable on the wire", async (t) => {

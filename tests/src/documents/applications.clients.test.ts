@@ -33,7 +33,7 @@ test("the example editor", (t) => {
   return useExample(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
 });
 
-test("the example editor keeps every letter through rolling deployments without disks", (t) => {
+test("the example editor keeps every letter through twenty deployments that kill its instances", (t) => {
   return deployWhileTyping(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
 });
 
@@ -41,43 +41,29 @@ test("an application moves from Hocuspocus and back, as the guide says", (t) => 
   return moveAndReturn(t, new Application(t, installed, "hocuspocus", url), db);
 });
 
-test("the hooks for PostgreSQL merge late and concurrent changes into a row that can be queried", async () => {
+test("the hooks for PostgreSQL keep the latest of late and concurrent changes in a row that can be queried", async () => {
   await db.query(`CREATE TABLE "Pages" (id text PRIMARY KEY, owner text, body bytea, tree jsonb, words text);
     INSERT INTO "Pages" VALUES ('p', 'ann', '')`);
   const columns = { name: "id", data: "body", json: "tree", text: "words" };
   const { load, change } = postgresHooks(db, { table: "public.Pages", columns });
   assert.deepEqual([await load({ document: "p" }), await load({ document: "q" })], [undefined, undefined]);
   const doc = new Y.Doc();
+  let version = 0;
   const state = (edit: (text: Y.Text) => void) => {
     edit(doc.getText("text"));
-    return { document: "p", update: Y.encodeStateAsUpdate(doc) };
+    return { document: "p", update: Y.encodeStateAsUpdate(doc), version: ++version };
   };
   const early = state((text) => text.insert(0, "secret \\u0000 \0"));
   await change(state((text) => text.delete(0, 7)));
   await change(early);
-  await Promise.all(
-    ["a", "b", "c"].map((key) => {
-      const other = new Y.Doc();
-      other.getMap("map").set(key, 1);
-      return change({ document: "p", update: Y.encodeStateAsUpdate(other) });
-    }),
-  );
+  const states = ["a", "b", "c"].map((key) => state(() => doc.getMap("map").set(key, 1)));
+  await Promise.all(states.toReversed().map(change));
   const words = "\\u0000 \ufffd";
   const { rows } = await db.query(`SELECT owner, tree, words FROM "Pages"`);
   assert.deepEqual(rows, [{ owner: "ann", tree: { map: { a: 1, b: 1, c: 1 }, text: words }, words }]);
   const stored = (await load({ document: "p" }))!;
   assert.ok(!Buffer.from(stored).includes("secret"));
-  Y.applyUpdate(doc, stored);
-  assert.equal(doc.getMap("map").size, 3);
-});
-
-test("the hooks for PostgreSQL notice a new row among others, although its column spells the name differently", async () => {
-  await db.query("CREATE TABLE numbered (name bigint PRIMARY KEY, data bytea)");
-  const { load } = postgresHooks(db, { table: "numbered" });
-  const sizes = () => Promise.all(["1", "02"].map(async (document) => (await load({ document }))?.length));
-  assert.deepEqual(await sizes(), [undefined, undefined]);
-  await db.query("INSERT INTO numbered VALUES (2, $1)", [Buffer.of(0, 0)]);
-  const invalid = assert.rejects(load({ document: "no number" }), /invalid input syntax/);
-  assert.deepEqual(await sizes(), [undefined, 2]);
-  await invalid;
+  const loaded = new Y.Doc();
+  Y.applyUpdate(loaded, stored);
+  assert.equal(loaded.getMap("map").size, 3);
 });

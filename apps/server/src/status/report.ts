@@ -109,8 +109,12 @@ export class Reporter {
     const groups = this.runningGroups;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
     await this.supervisor.refresh();
-    const stalls = Array.from(this.services.values(), ({ stall }) => stall?.() ?? "");
-    return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
+    return faults.find((fault) => fault !== "") ?? this.stall;
+  }
+
+  /** The reason why a service makes no progress, as of the supervisor's last refresh; "" if all services do. */
+  private get stall(): string {
+    return Array.from(this.services.values(), ({ stall }) => stall?.() ?? "").find((stall) => stall !== "") ?? "";
   }
 
   /** The active alarms that make this node reject writes, by group name. */
@@ -123,9 +127,17 @@ export class Reporter {
     return this.node.differences;
   }
 
+  /** Why this node's disk takes part in no group, or undefined if it does take part. */
+  private get absence(): NodeReport["absence"] {
+    const { abstains, groups, standing } = this.node;
+    if (abstains) return standing?.verdict?.type === "retired" ? "retired" : "outdated";
+    return groups.length > 0 && standing?.groups.length === 0 ? "empty" : undefined;
+  }
+
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
-    const { node, settings, members, reason } = this;
+    const { node, settings, members } = this;
+    const reason = this.reason || this.stall;
     const { charter, heir } = node.standing ?? {};
     const resumedMs = Math.max(charter?.resumedMs ?? 0, this.divergedMs ?? 0);
     return {
@@ -133,11 +145,7 @@ export class Reporter {
       version: version(),
       clusterId: settings.independence === undefined ? node.clusterId : "",
       independence: settings.independence,
-      absence: node.abstains
-        ? "outdated"
-        : node.groups.length > 0 && node.standing?.groups.length === 0
-          ? "empty"
-          : undefined,
+      absence: this.absence,
       movedTo: this.movedTo(),
       clusterToken: settings.clusterToken,
       origin: node.origin,

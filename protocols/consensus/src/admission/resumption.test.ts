@@ -67,9 +67,18 @@ test("a member of a replaced cluster takes no part, but keeps its data until the
   assert.equal(node.peer("n2")?.isOpen, true);
   const charter = { ...charterAt(2), origin: { ...NO_ORIGIN, replaces: [charterAt(1).id] } };
   node.hear(reportOf("n3", { charter, hasLeader: false }));
-  assert.deepEqual([node.standing.verdict, node.peer("n2")?.isOpen], [undefined, false]);
+  assert.deepEqual([node.standing.verdict, node.peer("n2")?.isOpen], [{ type: "retired", peer: "n3" }, false]);
   node.hear(reportOf("n3", { charter, hasLeader: true }));
   assert.deepEqual(node.standing.verdict, { type: "replaced" });
+});
+
+test("a cluster can resume with an outdated disk, but not with a retired one", () => {
+  const heirs = (["outdated", "retired"] as const).map((type) => {
+    const node = witness({}, { ban: { type, peer: "n2" } });
+    hearRolledBack(node);
+    return node.standing.heir;
+  });
+  assert.deepEqual(heirs, ["n1", undefined]);
 });
 
 test("a member that was removed stays removed when the cluster resumes", () => {

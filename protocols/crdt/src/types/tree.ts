@@ -10,14 +10,14 @@
  * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
 
-import { type Codec, text, uint } from "@quorate/kernel";
+import { type Codec, shownValue, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
 import { compareWritten, type State, type Written } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between, branchOf, type Extent } from "../position.ts";
-import { placeCodec } from "./list.ts";
+import { between, comparePositions, type Positioned } from "../position.ts";
+import { checkIndex } from "../values.ts";
 import {
   type AnyType,
   frozen,
@@ -47,9 +47,8 @@ export interface TreeNode<Value> {
   readonly children: readonly TreeNode<Value>[];
 }
 
-interface Move extends Written {
+interface Move extends Written, Positioned {
   readonly parent: NodeName;
-  readonly place: string;
 }
 
 /** A move with the node that it moves and its dot, which breaks ties in the total order. */
@@ -59,21 +58,20 @@ interface Played {
   readonly move: Move;
 }
 
-/** Like every dated item, a move is encoded without its milliseconds (see `datedCodec`). */
-const moveCodec: Codec<Move> = {
+/** Encodes a move without its milliseconds and its position, which `codec.ts` writes itself. */
+const moveCodec: Codec<Omit<Move, "place">> = {
   write(writer, move) {
     uint.write(writer, move.count);
     text.write(writer, move.parent);
-    placeCodec.write(writer, move.place);
   },
-  read: (reader) => ({ ms: 0, count: uint.read(reader), parent: text.read(reader), place: placeCodec.read(reader) }),
+  read: (reader) => ({ ms: 0, count: uint.read(reader), parent: text.read(reader), place: undefined }),
 };
 
 /** The keys under which a tree node stores its parts: its moves and its value. */
 export const MOVES = 0;
 export const VALUE = 1;
 
-const moves = leafType({ name: "moves", dated: true, item: moveCodec, read: hidden, open: hidden });
+const moves = leafType({ name: "moves", dated: true, positioned: true, item: moveCodec, read: hidden, open: hidden });
 
 class TreeNodeType extends Type<undefined, undefined> {
   readonly leaf = false;
@@ -110,7 +108,6 @@ interface Outline extends Derived {
   readonly at: Map<NodeName, Move>;
   /** The ordered children of each node that has any. */
   readonly children: Map<NodeName, NodeName[]>;
-  readonly own: Map<string, Extent>;
 }
 
 export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<ValueOf<T>>[]> {
@@ -147,10 +144,13 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
    * Creates a node.
    *
    * @param index - Its position among the children of `parent`; the last if omitted.
+   * @throws RangeError if `parent` is neither `ROOT` nor a node of the tree.
    */
   create(parent: NodeName = ROOT, index?: number): NodeName {
-    const { state } = this.cursor;
-    const node = branchOf(state.actors[0]!, state.context.upTo(0) + 1);
+    if (!this.has(parent))
+      throw new RangeError(`the parent ${shownValue(parent)} is neither ROOT nor a node of the tree`);
+    const { actor, counter } = this.cursor.state.nextDot;
+    const node = `${actor}.${counter.toString(36)}`;
     this.put(node, parent, index);
     return node;
   }
@@ -178,17 +178,13 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     const { state } = this.cursor;
     const siblings = (outline.children.get(parent) ?? []).filter((one) => one !== node);
     const at = index ?? siblings.length;
-    if (!(at >= 0 && at <= siblings.length)) throw new RangeError("the index is out of range");
-    const place = between(
+    checkIndex(at, siblings.length);
+    const step = between(
       outline.at.get(siblings[at - 1] ?? ROOT)?.place,
       outline.at.get(siblings[at] ?? ROOT)?.place,
-      outline.own,
-      () => {
-        if (outline.own.size >= BRANCHES) outline.own.delete(outline.own.keys().next().value!);
-        return branchOf(state.actors[0]!, state.context.upTo(0) + 1);
-      },
+      state.nextDot,
     );
-    const move: Move = { ...state.write(), parent, place };
+    const move: Move = { ...state.causalTime(), parent, place: state.positions.intern(step) };
     this.cursor.child(node).child(MOVES).add(move);
     // The new move is later than all others, so it can be applied to the cached tree without a replay.
     this.cursor.peekNode()!.derived = outline;
@@ -199,8 +195,6 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     return this.tree.outline(this.cursor.peekNode(), this.cursor.state);
   }
 }
-
-const BRANCHES = 256;
 
 export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<T>>[], TreeHandle<T>> {
   readonly leaf = false;
@@ -255,7 +249,7 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
   outline(node: Node | undefined, state: State): Outline {
     const derived = node?.derived as Outline | undefined;
     if (derived !== undefined && !derived.outdated) return derived;
-    const outline = emptyOutline(derived?.own);
+    const outline = emptyOutline();
     if (node === undefined) return outline;
     for (const { node: name, move } of sequence(node, state)) place(outline, name, move);
     arrange(outline);
@@ -292,8 +286,8 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
   }
 }
 
-function emptyOutline(own: Map<string, Extent> = new Map()): Outline {
-  return { outdated: false, at: new Map(), children: new Map(), own };
+function emptyOutline(): Outline {
+  return { outdated: false, at: new Map(), children: new Map() };
 }
 
 /** All moves in their total order. */
@@ -325,7 +319,7 @@ function play(outline: Outline, node: NodeName, move: Move): void {
   }
   const siblings = outline.children.get(move.parent) ?? [];
   outline.children.set(move.parent, siblings);
-  const at = siblings.findIndex((other) => outline.at.get(other)!.place > move.place);
+  const at = siblings.findIndex((other) => comparePositions(outline.at.get(other)!.place, move.place) > 0);
   siblings.splice(at < 0 ? siblings.length : at, 0, node);
 }
 
@@ -337,7 +331,7 @@ function arrange(outline: Outline): void {
   }
   const order = (a: NodeName, b: NodeName): number => {
     const [x, y] = [outline.at.get(a)!.place, outline.at.get(b)!.place];
-    return x < y ? -1 : x > y ? 1 : a < b ? -1 : 1;
+    return comparePositions(x, y) || (a < b ? -1 : 1);
   };
   for (const siblings of outline.children.values()) siblings.sort(order);
 }

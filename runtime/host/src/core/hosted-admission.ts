@@ -33,6 +33,12 @@ import { HostedProcess } from "./hosted-process.ts";
 
 /** The id that marks the admission process's messages and records. Other processes have higher ids. */
 export const ADMISSION = 0;
+/**
+ * The disk id under which a node starts its groups if its disk is retired (admission-A10). The groups then replay their logs,
+ * so that the node's status and backups show all of its data to an operator who must undo a recovery. No configuration lists
+ * this id, so even a former sole voter cannot elect itself, and the admission process lets no peer's message through.
+ */
+export const NON_MEMBER = "#retired";
 /** How often the process is told about changes in the groups, and how far the log is durable. */
 const POLL_MS = 100;
 /** A node that has waited this long for the same thing says so in its log. */
@@ -136,6 +142,7 @@ export class HostedAdmission {
     if (hasLostPage) return abstains("the files that say which disk it is are damaged");
     if (standing === undefined || standing.groups.some((each) => each.group === group)) return "";
     if (standing.wait !== undefined) return waitText(standing.wait, options);
+    if (standing.verdict?.type === "retired") return retiredText(standing.verdict.peer, options.self);
     return abstains(
       standing.verdict?.type === "outdated" ? outdatedText(standing.verdict.peer, options.self) : "its log is damaged",
     );
@@ -174,6 +181,12 @@ export class HostedAdmission {
         {},
         `the disk of ${options.self} takes no part, because ${outdatedText(standing.verdict.peer, options.self)}`,
       );
+    }
+    if (standing.verdict?.type === "retired" && before?.verdict?.type !== "retired") {
+      const { peer } = standing.verdict;
+      // A running node gets this verdict only if the new cluster lists it, which is a normal step of `quorate resume`.
+      if (before !== undefined) options.logger.warn({}, awaitedText(peer, options.self));
+      else options.logger.error({}, retiredText(peer, options.self));
     }
     for (const { name, objection } of standing.peers) {
       const earlier = before?.peers.find((peer) => peer.name === name)?.objection;
@@ -229,10 +242,9 @@ export function errorOf(verdict: Verdict, self: NodeId, startAnew: string): Host
       const reason = `${self} may belong to a second cluster: ${verdict.peer} runs with a disk of the older cluster ${verdict.cluster}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was retired, stop ${verdict.peer} for good, and start ${self} again. ${OWN_TOKEN}`;
       return new HostError({ code: "refused", peer: verdict.peer, reason });
     }
-    case "recovered": {
-      const reason = `${self} does not belong to the cluster of ${verdict.peer}, which has replaced the old one: move the data of ${self} away and add it as a new member, or stop the new cluster to continue the old one`;
-      return new HostError({ code: "refused", peer: verdict.peer, reason });
-    }
+    case "retired":
+    case "recovered":
+      return new HostError({ code: "refused", peer: verdict.peer, reason: retiredText(verdict.peer, self) });
     case "foundsAlone":
     case "resumes":
       return new HostError({ code: verdict.type, node: self });
@@ -247,6 +259,14 @@ function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
   const committed = isCommitted ? { configuration, index: log.configurationIndex } : undefined;
   const end = isStopped || other === "none" ? log.end : undefined;
   return { group: id, leader: isLeader ? "self" : other, committed, end, hasDiverged: log.hasDiverged };
+}
+
+function retiredText(witness: NodeId, self: NodeId): string {
+  return `${self} does not belong to the cluster of ${witness}, which has replaced the old one, so it never serves its data again. If the new cluster is the right one, let ${self} join it with an empty disk. If it was founded by mistake, keep this data, stop the new cluster, and recover from an old member as after a lost majority`;
+}
+
+function awaitedText(witness: NodeId, self: NodeId): string {
+  return `the cluster of ${witness} has replaced the old one, and lists ${self}. ${self} stops serving, and keeps its data while it waits for that cluster's leader`;
 }
 
 function outdatedText(witness: NodeId, self: NodeId): string {
@@ -284,16 +304,16 @@ function objectionText(objection: Objection, peer: NodeId): string {
     case "otherSeed":
       return `${peer} belongs to a cluster with another name or token. That is harmless if its machine was reused. If the two belong together, find the node with the wrong token, give it the same one, and start it on a new data directory`;
     case "otherState":
-      return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings`;
+      return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings. A member that joins a running cluster needs no backup`;
     case "otherCluster":
       return `${peer} belongs to another cluster, which was founded separately. ${OWN_TOKEN}`;
     case "otherFounders":
-      return `${peer} would found a cluster with other members or settings: all founders need the same list`;
+      return `${peer} would found a cluster with other members or settings: all founders need the same list. In a program that uses \`restoreFrom\`, they also need the same \`protocol\` and \`machine.version\``;
     case "otherAddresses":
       return `${peer} lists all members at other addresses, so it seems to belong to another cluster: give all members the same list`;
     case "formerAddress":
       return `a new disk of ${peer} runs at an address that the member no longer has: stop that node, or move the member there with quorate members update`;
     case "outdatedDisk":
-      return `the disk of ${peer} is damaged, was replaced, or was set back to an older copy`;
+      return `the disk of ${peer} takes no part. It may be intact but left over from a replaced cluster, or else damaged, replaced or an older copy: the log of ${peer} says which`;
   }
 }

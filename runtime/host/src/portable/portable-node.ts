@@ -7,7 +7,14 @@
  */
 
 import { members, traitsOf } from "@quorate/consensus";
-import { NO_ORIGIN, type Contact, pageCodec, type Standing } from "@quorate/consensus/admission";
+import {
+  NO_ORIGIN,
+  type Charter,
+  type Contact,
+  type Origin,
+  pageCodec,
+  type Standing,
+} from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
@@ -15,11 +22,12 @@ import { soon, Turn } from "@quorate/net/turn";
 
 import type { Driver, SharedLog } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
+import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
 import { decodeRecord } from "../core/group/records.ts";
-import { ADMISSION, errorOf, HostedAdmission, newRun } from "../core/hosted-admission.ts";
+import { ADMISSION, errorOf, HostedAdmission, newRun, NON_MEMBER } from "../core/hosted-admission.ts";
 import { isJoining } from "../core/membership.ts";
 import type { MemberLog, OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";
@@ -79,12 +87,15 @@ export class PortableNode {
   private readonly deferred = new Map<number, Hosted>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
+  private isRetired = false;
   /**
    * Log position of the last record that a protocol process has appended. `durable`, below, is the position of the last
    * such record that has reached the disk.
    */
   private appended = 0;
   private durable = 0;
+  /** The group that may begin with a state from the application, if there is one. */
+  private founding: FoundingGroup | undefined;
   private state: "new" | "starting" | "running" | "stopped" = "new";
   private starting: Promise<void> | undefined;
   private stopping: Promise<void> | undefined;
@@ -122,8 +133,21 @@ export class PortableNode {
     return this.admission?.standing;
   }
 
-  /** Hosts a replicated state machine. Call it before {@link start}. @throws HostError if the id is in use. */
-  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+  get charter(): Charter | undefined {
+    return this.standing?.charter;
+  }
+
+  /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
+  admissionFaultOf(group: number): string {
+    return this.admission?.faultOf(group) ?? "";
+  }
+
+  /**
+   * Hosts a replicated state machine. Call it before {@link start}.
+   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @throws HostError if the id is in use.
+   */
+  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
     const { group, hosted } = hostGroup(options, {
       self: this.name,
       log: this.sharedLog,
@@ -137,9 +161,17 @@ export class PortableNode {
       onMembers: () => soon(() => this.onMembers()),
       onFatal: (error) => this.fail(error),
     });
-    this.add(options.id, hosted);
+    const founding =
+      loadFirstState &&
+      new FoundingGroup(options.id, hosted, loadFirstState, {
+        log: this.sharedLog,
+        charter: () => this.charter,
+        onFatal: (error) => this.fail(error),
+      });
+    this.founding ??= founding;
+    this.add(options.id, founding ?? hosted);
     this.groups.push(group);
-    this.deferred.set(options.id, hosted);
+    this.deferred.set(options.id, founding ?? hosted);
     return group;
   }
 
@@ -196,6 +228,7 @@ export class PortableNode {
       onFailure: (error) => this.fail(error),
     });
     this.log = log;
+    const origin = (await this.founding?.prepare()) ?? NO_ORIGIN;
     this.checkNotStopped();
     this.isTransportOpen = true;
     await this.options.transport.open({
@@ -207,7 +240,7 @@ export class PortableNode {
     this.checkNotStopped();
     this.state = "running";
     this.keepAlive = setInterval(() => {}, 60_000);
-    await this.until(() => this.startAdmission(log));
+    await this.until(() => this.startAdmission(log, origin));
     for (const [id, each] of this.hosted) if (!this.groups.some((group) => group.id === id)) each.start();
     let timer: NodeJS.Timeout | undefined;
     const delayMs = this.standing!.peers.length > 0 ? ANSWER_MS : 0;
@@ -215,7 +248,7 @@ export class PortableNode {
     this.wake = undefined;
   }
 
-  private startAdmission(log: MemberLog): void {
+  private startAdmission(log: MemberLog, origin: Origin): void {
     const { name: self, run, turn, warnings } = this;
     const { members: configured, cluster: seed, isPersistent, mayFound = true, logger } = this.options;
     const founders = isPersistent ? [...configured.keys()].toSorted() : [];
@@ -233,7 +266,7 @@ export class PortableNode {
         foundsAlone: founders.length === 1,
         // Only a replicated group can take in a new storage. Any other process would go on without its records.
         mayRejoin: this.groups.length > 0,
-        origin: NO_ORIGIN,
+        origin,
         resumesUnasked: false,
         storedGroups: [],
         isDamaged: false,
@@ -270,7 +303,8 @@ export class PortableNode {
 
   /** Makes the admission process's decisions true. */
   private onStanding({ verdict, peers, groups, diskId }: Standing): void {
-    if (verdict !== undefined) {
+    if (verdict?.type === "retired") this.retire();
+    else if (verdict !== undefined) {
       const startAnew =
         this.groups.length > 0
           ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
@@ -285,6 +319,19 @@ export class PortableNode {
       if (this.deferred.delete(admitted.group)) hosted!.start(diskId, admitted);
     }
     if (isFirst || peers.some(({ isOpen }) => isOpen)) this.wake?.();
+  }
+
+  /**
+   * Stops the processes that take part in the cluster. The node stays open, and groups that have not started yet replay
+   * their logs, so that the application can take a survivor's backup after a restart.
+   */
+  private retire(): void {
+    if (this.isRetired) return;
+    this.isRetired = true;
+    for (const [id, each] of this.hosted) {
+      if (this.deferred.delete(id)) each.start(NON_MEMBER);
+      else each.stop();
+    }
   }
 
   private appendPage(record: Uint8Array): number {

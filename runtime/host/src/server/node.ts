@@ -18,6 +18,7 @@ import { checkDamage, damageOfLog, damageOfPage } from "./health/damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
 import { droppedIn } from "./dropped-entries.ts";
+import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
 import { HealthWatch } from "./health/health.ts";
@@ -73,6 +74,8 @@ export class Node {
   private gates: ReadonlyMap<NodeId, PeerStanding> = new Map();
   private readonly health: HealthWatch;
   private readonly quorumWatch = new QuorumWatch(this);
+  /** The group that may begin with a state from the application, if there is one. */
+  private founding: FoundingGroup | undefined;
   private state: "new" | "starting" | "running" | "stopped" = "new";
   /** Resolves when {@link start} has finished, whether or not it succeeded. */
   private starting: Promise<unknown> | undefined;
@@ -160,7 +163,7 @@ export class Node {
     return this.admission.process?.standing;
   }
 
-  /** Whether the disk is outdated or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
   get abstains(): boolean {
     return this.admission.abstains;
   }
@@ -210,6 +213,11 @@ export class Node {
     return faultOf(this.viewOf(group), group);
   }
 
+  /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
+  admissionFaultOf(group: number): string {
+    return this.admission.faultOf(group);
+  }
+
   /** Like {@link faultOf}, but also has the group's leader confirm that this node is up to date. */
   confirmedFaultOf(group: NodeGroup): Promise<string> {
     return confirmedFaultOf(this.viewOf(group), group);
@@ -254,9 +262,10 @@ export class Node {
   /**
    * Hosts a replicated state machine, either before the start or while the node is running. A group that has data from
    * an earlier run must be added before the start, so that its data is recovered.
+   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
    * @throws HostError if the id is in use, or was used before.
    */
-  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
     this.checkId(options.id);
     const { group, hosted } = hostGroup(options, {
       self: this.name,
@@ -272,7 +281,15 @@ export class Node {
       onMembers: () => this.onMembers(),
       onFatal: (error) => this.onThrown(options.id, error),
     });
-    this.add(options.id, hosted, group);
+    const founding =
+      loadFirstState &&
+      new FoundingGroup(options.id, hosted, loadFirstState, {
+        log: this.log,
+        charter: () => this.charter,
+        onFatal: (error) => this.fail(error),
+      });
+    this.founding ??= founding;
+    this.add(options.id, founding ?? hosted, group);
     return group;
   }
 
@@ -383,15 +400,17 @@ export class Node {
       for (const file of directory.mended) this.logger.warn(`${file} was damaged, and has been written again`);
       if (options.logDir !== undefined) placeLog(directory, options.logDir);
       await this.recoverLog(directory);
+      const origin = this.abstains ? undefined : await this.founding?.prepare();
       const address = await this.listen();
       // The links open only as the admission process says.
-      if (!this.isStopped) await this.admission.start(this.transport!, [...this.processes.recordedGroups]);
+      if (!this.isStopped) await this.admission.start(this.transport!, [...this.processes.recordedGroups], origin);
       // `stop` may have been called in the meantime, and is waiting for the start to end.
       if (this.isStopped) throw new HostError({ code: "stopped" });
       const error = this.admission.conclude();
       if (error !== undefined) throw error;
       this.state = "running";
       if (!this.abstains) for (const id of this.processes.hosted.keys()) this.processes.start(id);
+      else if (this.admission.mayReplay) this.processes.replayGroups();
       this.quorumWatch.start();
       void deleteOldData(this, path, () => this.isStopped);
       if (this.wal !== undefined) this.scrub.start(this.wal);
@@ -505,7 +524,7 @@ export class Node {
     if (this.state !== "running") return;
     const error = this.admission.conclude();
     if (error !== undefined) return this.fail(error);
-    if (this.abstains) for (const each of this.processes.hosted.values()) each.stop();
+    if (this.abstains) this.processes.stopParticipants();
     else this.processes.startAdmitted();
   }
 

@@ -7,11 +7,12 @@
  * delivers the change again.
  */
 
-import type { StoreCalls } from "../gateway/store-calls.ts";
+import { encodeCached } from "@quorate/crdt/document";
+
+import type { DocumentLog } from "../log/log.ts";
 import type { Receipt } from "../state/changes.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { contextField, messageOf } from "./context.ts";
-import { encodeWhole } from "../storage/known-ids.ts";
 import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
 import type { DocumentChange } from "./hooks.ts";
 import { withContent } from "./readable.ts";
@@ -25,12 +26,17 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "hoo
   readonly changeCalls: number;
 }
 
-/** A document whose last call of the `change` hook has failed. */
-export interface DeliveryFailure {
+type FeedLog = Pick<DocumentLog, "catchUp" | "execute" | "unreachable">;
+
+/** A document with changes that the `change` hook has not confirmed yet. */
+export interface UndeliveredChange {
   readonly document: string;
-  /** Number of calls that have failed in a row. */
+  /** The users whose edits are waiting. */
+  readonly users: readonly string[];
+  /** Number of calls that have failed in a row. The count starts again when another node becomes the leader. */
   readonly failures: number;
-  readonly error: string;
+  /** The message of the last failure, with the values of the context masked. It is absent if no call has failed. */
+  readonly error?: string;
 }
 
 /** The progress of reporting one changed document to the `change` hook. */
@@ -42,11 +48,21 @@ interface Delivery {
    */
   firstMs: number | undefined;
   lastMs: number;
+  /** Whether the document has an `awaited` command for which the hook has not been called yet. */
+  isUrgent: boolean;
   failures: number;
   /** The message of the last failure. It is meaningful only while `failures` is above 0. */
   error: string;
   /** Cancels the timer that the delivery is waiting for, if there is one. */
   cancel: (() => void) | undefined;
+}
+
+/** Deliveries that are ready for the hook, but wait because too many calls are running. */
+interface Queue {
+  /** The deliveries, oldest first. */
+  readonly waiting: Set<Delivery>;
+  /** Number of running calls that were started from this queue. */
+  running: number;
 }
 
 /** An operator's call that waits until the hook has confirmed a version of a document. */
@@ -69,31 +85,33 @@ const FAILED_MS = 250;
  * log entry.
  */
 const RECEIPT_MS = 100;
+/** While a caller waits for the hook, its node reminds the leader of the document at this interval. */
+const REMINDER_MS = 1000;
 
 export class ChangeFeed {
   private readonly options: ChangeFeedOptions;
   private readonly hooks: HookCalls;
-  private readonly calls: StoreCalls;
+  private readonly log: FeedLog;
   private readonly deliveries = new Map<string, Delivery>();
-  /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
-  private readonly due = new Set<Delivery>();
+  /** The queue for ordinary edits. It can be long, for example after an import or when the hook is new. */
+  private readonly due: Queue = { waiting: new Set(), running: 0 };
+  /** The queue for `replace`, `delete` and `restore`, whose callers would time out behind a backlog. */
+  private readonly urgent: Queue = { waiting: new Set(), running: 0 };
   /**
    * Like `due`, but for documents whose last call has failed. These retries may use only half of the concurrent calls,
    * because a call that hangs holds its slot until the timeout. The other half stays free for healthy documents.
    */
-  private readonly dueAgain = new Set<Delivery>();
+  private readonly dueAgain: Queue = { waiting: new Set(), running: 0 };
   private readonly receipts: Receipt[] = [];
   private readonly waiters = new Map<string, Set<Waiter>>();
-  /** Number of running calls, and how many of them are retries. */
-  private running = 0;
-  private retrying = 0;
-  private isLeading = false;
+  /** Whether this node calls the hook. */
+  isLeading = false;
   private isFlushing = false;
 
-  constructor(options: ChangeFeedOptions, hooks: HookCalls, calls: StoreCalls) {
+  constructor(options: ChangeFeedOptions, hooks: HookCalls, log: FeedLog) {
     this.options = options;
     this.hooks = hooks;
-    this.calls = calls;
+    this.log = log;
   }
 
   /** Whether changes are on their way to the application. */
@@ -105,12 +123,13 @@ export class ChangeFeed {
     return this.options.change !== undefined;
   }
 
-  /** Lists the documents whose last call on this node has failed. */
-  failures(): readonly DeliveryFailure[] {
-    if (!this.isLeading) return [];
-    return [...this.deliveries.values()]
-      .filter(({ failures }) => failures > 0)
-      .map(({ name, failures, error }) => ({ document: name, failures, error }));
+  /** Lists the documents in this node's store that wait for the hook. Only the leader knows of failures. */
+  undelivered(): readonly UndeliveredChange[] {
+    const { changes } = this.options.documents;
+    return Array.from(changes.pending.keys(), (document) => {
+      const { failures = 0, error = "" } = (this.isLeading ? this.deliveries.get(document) : undefined) ?? {};
+      return { document, users: changes.usersOf(document), failures, ...(failures > 0 && { error }) };
+    });
   }
 
   /**
@@ -133,17 +152,20 @@ export class ChangeFeed {
       known.lastMs = nowMs;
       return;
     }
-    const delivery = { name, firstMs: nowMs, lastMs: nowMs, failures: 0, error: "", cancel: undefined };
+    const isUrgent = this.options.documents.changes.awaited(name) !== undefined;
+    const delivery = { name, firstMs: nowMs, lastMs: nowMs, isUrgent, failures: 0, error: "", cancel: undefined };
     this.deliveries.set(name, delivery);
     this.wait(delivery, this.delayOf(delivery));
   }
 
-  /** Delivers the change of an `awaited` command, without a pause for further edits or after a failure. */
+  /** Delivers the change of an `awaited` command ahead of the backlog, without a pause for further edits or after a failure. */
   onAwaited(name: string): void {
     const delivery = this.deliveries.get(name);
     if (delivery === undefined) return this.onChange(name);
-    if (delivery.cancel === undefined) return;
-    delivery.cancel();
+    delivery.isUrgent = true;
+    const wasQueued = this.due.waiting.delete(delivery) || this.dueAgain.waiting.delete(delivery);
+    if (!wasQueued && delivery.cancel === undefined) return;
+    delivery.cancel?.();
     this.wait(delivery, 0);
   }
 
@@ -154,23 +176,31 @@ export class ChangeFeed {
   /**
    * Waits, on any node, until the hook has confirmed the `awaited` commands that a document has had so far. Replies with
    * undefined then, or with the reason why it has stopped waiting. The change is still delivered in that case.
+   * @param isWaiting - Tells whether a caller with its own timeout still waits. Without it, the wait ends after twice `hookMs`.
    */
-  whenDelivered(name: string, reply: (failure: string | undefined) => void): void {
+  whenDelivered(name: string, reply: (failure: string | undefined) => void, isWaiting?: () => boolean): void {
     const { documents, clock, hookMs } = this.options;
-    this.calls.catchUp((isCurrent) => {
-      if (!isCurrent) return reply("this node cannot reach a majority of the members");
+    this.log.catchUp(name, (isCurrent) => {
+      if (!isCurrent) return reply(this.log.unreachable);
       const version = documents.changes.awaited(name)?.version;
       if (version === undefined) return reply(undefined);
       const waiters = this.waiters.get(name) ?? new Set();
       const end: Waiter["end"] = (failure) => {
-        cancel();
-        waiters.delete(waiter);
+        if (!waiters.delete(waiter)) return;
+        cancelLimit?.();
+        stopReminders();
         if (waiters.size === 0) this.waiters.delete(name);
         reply(failure);
       };
       const waiter = { version, end };
       // Only the leader learns of a failure, so the wait needs a limit. It allows for an earlier call that is still running.
-      const cancel = clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
+      const cancelLimit = isWaiting
+        ? undefined
+        : clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
+      const stopReminders = clock.every(REMINDER_MS, () => {
+        if (isWaiting?.() === false) end("the caller has stopped waiting");
+        else this.remind(name, waiter);
+      });
       this.waiters.set(name, waiters.add(waiter));
     });
   }
@@ -185,6 +215,19 @@ export class ChangeFeed {
   flush(): void {
     this.isFlushing = true;
     this.skipWaiting();
+  }
+
+  /**
+   * Writes a receipt that confirms nothing, so that the leader sees an entry of the document and fetches it. With a log in a database, a
+   * leader that took over after the awaited command would otherwise find the document only when its turn in the backlog comes.
+   */
+  private remind(name: string, waiter: Waiter): void {
+    if (this.isLeading && this.deliveries.has(name)) return;
+    this.log.execute({ type: "delivered", receipts: [{ name, version: 0 }] }, ({ type }) => {
+      // No receipt will come if this node has skipped it by reading a snapshot, or if a database failover has lost the command.
+      if (type === "done" && this.options.documents.changes.awaited(name) === undefined)
+        waiter.end("this node had to read the document again, and may have missed the confirmation");
+    });
   }
 
   private skipWaiting(): void {
@@ -215,34 +258,38 @@ export class ChangeFeed {
   }
 
   private enqueue(delivery: Delivery): void {
-    (delivery.failures > 0 ? this.dueAgain : this.due).add(delivery);
+    const ordinary = delivery.failures > 0 ? this.dueAgain : this.due;
+    (delivery.isUrgent ? this.urgent : ordinary).waiting.add(delivery);
   }
 
   private startCalls(): void {
     const { changeCalls } = this.options;
-    const hasSlot = (): boolean => this.running < changeCalls;
-    // Start the retries first, so that a steady stream of new changes cannot starve them.
-    this.startFrom(this.dueAgain, () => hasSlot() && this.retrying < Math.max(1, changeCalls >> 1));
-    this.startFrom(this.due, hasSlot);
+    // Urgent changes have priority for only half of the slots that retries leave free. Otherwise a long import with
+    // `replace` could starve people's edits.
+    this.startFrom(this.urgent, halfOf(changeCalls - this.dueAgain.running));
+    // Retries come before new changes, so that a steady stream of those cannot starve them.
+    this.startFrom(this.dueAgain, halfOf(changeCalls));
+    this.startFrom(this.due, changeCalls);
+    this.startFrom(this.urgent, changeCalls);
   }
 
-  private startFrom(queue: Set<Delivery>, mayStart: () => boolean): void {
-    for (const delivery of queue) {
-      if (this.isLeading && !mayStart()) return;
-      queue.delete(delivery);
+  /** Starts calls from a queue until all slots are taken, or `mostCalls` of them by this queue. */
+  private startFrom(queue: Queue, mostCalls: number): void {
+    for (const delivery of queue.waiting) {
+      const running = this.urgent.running + this.dueAgain.running + this.due.running;
+      if (this.isLeading && (running >= this.options.changeCalls || queue.running >= mostCalls)) return;
+      queue.waiting.delete(delivery);
       const isPending = this.options.documents.changes.pending.has(delivery.name);
-      if (this.isLeading && isPending) this.deliver(delivery);
+      if (this.isLeading && isPending) this.deliver(delivery, queue);
       else this.deliveries.delete(delivery.name);
     }
   }
 
-  private deliver(delivery: Delivery): void {
+  private deliver(delivery: Delivery, queue: Queue): void {
     const { documents, clock, change: hook, onError } = this.options;
     const { version } = documents.changes.pending.get(delivery.name)!;
-    const retries = Number(delivery.failures > 0);
     const endCall = (): void => {
-      this.running--;
-      this.retrying -= retries;
+      queue.running--;
       this.startCalls();
     };
     const onFailure = (error: unknown): void => {
@@ -255,8 +302,8 @@ export class ChangeFeed {
         if (waiter.version <= version) waiter.end(delivery.error);
       }
     };
-    this.running++;
-    this.retrying += retries;
+    queue.running++;
+    delivery.isUrgent = false;
     delivery.firstMs = undefined;
     let change: DocumentChange;
     try {
@@ -288,7 +335,7 @@ export class ChangeFeed {
       users: documents.changes.usersOf(name),
       ...contextField(documents.changes.contextOf(name)),
       version,
-      update: encodeWhole(documents.read(name)),
+      update: encodeCached(documents.read(name)),
       isDeleted: !documents.documents.get(name)!.exists,
     });
   }
@@ -296,7 +343,7 @@ export class ChangeFeed {
   private confirm(): void {
     const receipts = this.receipts.splice(0);
     if (receipts.length === 0) return;
-    this.calls.execute({ type: "delivered", receipts }, ({ type }) => {
+    this.log.execute({ type: "delivered", receipts }, ({ type }) => {
       for (const { name } of receipts) {
         const delivery = this.deliveries.get(name)!;
         if (!this.options.documents.changes.pending.has(name)) this.deliveries.delete(name);
@@ -304,4 +351,8 @@ export class ChangeFeed {
       }
     });
   }
+}
+
+function halfOf(slots: number): number {
+  return Math.max(1, slots >> 1);
 }

@@ -17,10 +17,11 @@ import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
+import type { Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
-import type { Hindrance } from "../storage/loading.ts";
+import { type Hindrance, unreached } from "../storage/loading.ts";
 
 export interface ContentRequest {
   readonly name: string;
@@ -91,6 +92,14 @@ export class ContentRequests {
     return this.unlessClosed<Admitted>((reply) => this.gateway.admission.admit(name, credentials, reply));
   }
 
+  /** Brings a document up to date for a request that has had to wait since it was admitted. */
+  catchUp(name: string): Promise<Hindrance | undefined> {
+    const { log } = this.gateway;
+    return this.unlessClosed<Hindrance | undefined>((reply) =>
+      log.catchUp(name, (isCurrent) => reply(isCurrent ? undefined : unreached(log))),
+    );
+  }
+
   /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
   async answer(request: ContentRequest): Promise<Answer> {
     try {
@@ -126,8 +135,8 @@ export class ContentRequests {
   }
 
   /**
-   * Changes a document to match the given JSON, by storing the difference. Writes to one document run one at a time.
-   * Otherwise two of them could compute their differences from the same state, and insert the same text twice.
+   * Changes a document to match the given JSON, by storing the difference. If two writes compute their differences
+   * from the same state, the log refuses the second, which starts again. To keep that rare, those of this node take turns.
    */
   private async write(request: ContentRequest, text: string): Promise<Answer> {
     const { name } = request;
@@ -138,17 +147,33 @@ export class ContentRequests {
       return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
     }
     if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
+    const earlier = this.writes.get(name);
     const run = async (): Promise<Answer> => {
-      if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
-      return await this.apply(request, changeTo(content, this.documents.read(name).encode()));
+      const hindrance = earlier && (await this.catchUp(name));
+      if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
+      return await this.writeNow(request, content);
     };
-    const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
+    const turn = (earlier ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
     try {
       return await turn;
     } finally {
       if (this.writes.get(name) === turn) this.writes.delete(name);
     }
+  }
+
+  private async writeNow(request: ContentRequest, content: Json): Promise<Answer> {
+    const [{ name }, { editing }] = [request, this.gateway];
+    while (this.waiting !== undefined) {
+      if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
+      const update = changeTo(content, this.documents.read(name).encode());
+      if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
+      const outcome = await new Promise<EditOutcome | undefined>((reply) =>
+        editing.write(editOf(request, update), reply),
+      );
+      if (outcome !== undefined) return answerOf(outcome);
+    }
+    return refusal("unavailable", STOPPING.reason);
   }
 
   /** Stores the difference between the state that the client has read and its JSON, as an edit made on that state. */
@@ -161,8 +186,8 @@ export class ContentRequests {
     const state = Buffer.from(base, "base64");
     const fault = this.gateway.editing.faultOfCopy(state);
     if (fault !== undefined) return answerOf(fault);
-    // The base may have been read on another instance, whose edits have not arrived here yet. They are stored along with
-    // the difference, which would otherwise stay invisible until they do.
+    // The base may have edits that the database has lost in a failover since. They are stored along with the difference, which
+    // would otherwise stay invisible.
     const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
     return this.apply(request, mergeUpdates([missing, changeTo(content, state)]));
   }
@@ -184,14 +209,17 @@ export class ContentRequests {
     return FORMS[form]!(documents.readVersion(name, version), root);
   }
 
-  private async apply({ name, query, author }: ContentRequest, update: Uint8Array): Promise<Answer> {
-    const { editing } = this.gateway;
+  private async apply(request: ContentRequest, update: Uint8Array): Promise<Answer> {
+    const [{ name }, { editing }] = [request, this.gateway];
     // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
-    const edit = { name, schema: Number(query.get("schema")), isFirst: true, update, author };
-    return answerOf(await new Promise<EditOutcome>((reply) => editing.store(edit, reply)));
+    return answerOf(await new Promise<EditOutcome>((reply) => editing.store(editOf(request, update), reply)));
   }
+}
+
+function editOf({ name, query, author }: ContentRequest, update: Uint8Array): Edit {
+  return { name, schema: Number(query.get("schema")), isFirst: true, update, author };
 }
 
 /** Returns the update that gives this content to the document that `state` encodes. */

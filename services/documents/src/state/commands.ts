@@ -41,12 +41,10 @@ export interface Edit extends AnonymousEdit {
 }
 
 export type Load =
-  /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
+  /** The content of a document that the log does not have. It has no effect if another node's load came first. */
   | ({ readonly type: "row" } & Unloads)
   /** The application has no content for an unloaded document. */
-  | ({ readonly type: "nothing" } & Unloads)
-  /** What another instance of the application has stored. It is merged into the loaded document. */
-  | ({ readonly type: "refresh" } & Unloads);
+  | ({ readonly type: "nothing" } & Unloads);
 
 interface Unloads {
   /**
@@ -60,7 +58,7 @@ interface Unloads {
 export interface Replace {
   readonly name: string;
   /**
-   * How often the document had been restored or replaced when `update` was computed. The command is refused if that has
+   * How often the document had been restored, replaced, written or deleted when `update` was computed. The command is refused if that has
    * happened again since.
    */
   readonly restores: number;
@@ -93,9 +91,7 @@ export type Overwrite =
 export type Awaitable =
   | Overwrite
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
-  | ({ readonly type: "restore" } & Restore)
-  /** Counts a document as changed, because its row has lost edits. */
-  | { readonly type: "resend"; readonly name: string };
+  | ({ readonly type: "restore" } & Restore);
 
 /** One part of a command that is too long for a single log entry. */
 export interface Part {
@@ -111,6 +107,8 @@ export type DocumentCommand =
   | ({ readonly type: "edit" } & AnonymousEdit)
   /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
+  /** Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion came first. */
+  | ({ readonly type: "write" } & Omit<Edit, "load"> & Replace)
   /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
   /** Refuses all further edits of a document from its current sessions, until they have been authenticated again. */
@@ -135,61 +133,31 @@ export type DocumentCommand =
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
 const unloads = { unloads: uint } as const;
-const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads], refresh: [3, unloads] }));
-
-/** An edit as earlier builds wrote it, before authors had contexts and documents could be unloaded. It is only read. */
-interface EarlierEdit extends AnonymousEdit {
-  readonly author: Omit<Author, "context"> | undefined;
-  readonly isLoad: boolean | undefined;
-}
-type StoredCommand = DocumentCommand | { readonly type: "earlierEdits"; readonly edits: readonly EarlierEdit[] };
-const earlierEdit = struct<EarlierEdit>({
-  ...edit,
-  author: option(struct<Omit<Author, "context">>({ user: text, epoch: uint })),
-  isLoad: option(bool),
-});
+const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads] }));
 
 const AWAITABLE = {
   delete: [2, { name: text }],
   deleteDamaged: [10, { name: text }],
   replace: [18, { name: text, restores: uint, update: bytes }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
-  resend: [20, { name: text }],
 } as const;
 
-/**
- * The tags are stored in logs, so never renumber them. Tags 4 and 15 are no longer supported: a member that finds
- * one in the log halts instead of applying the command.
- */
 const COMMANDS = {
   ...AWAITABLE,
   edit: [1, edit],
   keep: [3, { name: text, label: text }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
-  earlierEdits: [7, { edits: list(earlierEdit) }],
   edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
+  write: [21, { ...edit, author, restores: uint }],
   drop: [16, { name: text }],
   awaited: [19, { command: union<Awaitable>(AWAITABLE), context: option(text) }],
 } as const;
 
-function upgraded({ isLoad, ...rest }: EarlierEdit): Edit {
-  return { ...rest, load: isLoad === true ? { type: "row", unloads: 0 } : undefined };
-}
-
-const storedCodec = union<StoredCommand>(COMMANDS);
-
-export const commandCodec: Codec<DocumentCommand> = {
-  write: (writer, command) => storedCodec.write(writer, command),
-  read(reader) {
-    const command = storedCodec.read(reader);
-    if (command.type !== "earlierEdits") return command;
-    return { type: "edits", edits: command.edits.map(upgraded) };
-  },
-};
+export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
 
 /**
  * Whether this release understands a command. A long command is judged by its first part, which begins with the
@@ -209,7 +177,7 @@ const REFUSALS = [
   "schema",
   /** There is no document of that name, or no such version. */
   "notFound",
-  /** Another restore or replacement was applied after this command's update had been computed. */
+  /** Another restore, replacement, write or deletion was applied after this command's update had been computed. */
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",

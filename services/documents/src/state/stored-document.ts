@@ -63,7 +63,7 @@ export class StoredDocument {
   /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
   authors: readonly Authorship[] = [];
-  /** How often the document has been restored or replaced. A deletion does not reset this count. */
+  /** How often the document has been restored, replaced, written as JSON or deleted. The count reveals conflicts among those. */
   restores = 0;
   /** How often the document has been unloaded. */
   unloads = 0;
@@ -223,6 +223,14 @@ export class StoredDocument {
     this.content = undefined;
     if (content !== undefined && content !== this.base) this.contents.release(content);
     this.doc = new Doc(this.contents.options);
+  }
+
+  /** Frees all that the document holds. It must not be used afterwards. */
+  release(): void {
+    this.clear();
+    for (const version of this.versions) this.removeVersion(version);
+    this.dropBase();
+    this.resize(0);
   }
 
   /** Replaces the document's damaged copy on disk by serializing the open document again. */

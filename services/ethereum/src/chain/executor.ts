@@ -9,9 +9,10 @@ import type { VM } from "@ethereumjs/vm";
 
 import { BlockExecution, type BlockStart } from "../execution/block-execution.ts";
 import { decodable, itemCount } from "../execution/decoding.ts";
-import { ExecutionTimeout, type Machine } from "../execution/machine.ts";
+import type { Machine } from "../execution/machine.ts";
 import { asAnySender } from "../execution/message.ts";
 import type { Rules } from "../execution/rules.ts";
+import { ExecutionTimeout } from "../execution/stopwatch.ts";
 import {
   blobFeeCapOf,
   blobGasOf,
@@ -26,6 +27,7 @@ import {
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
+import { SenderTimes } from "./sender-times.ts";
 
 /** The properties of a block that its proposer chooses. */
 export interface Proposal {
@@ -50,11 +52,10 @@ export interface BuildOptions {
   readonly signal?: AbortSignal;
   /** No further transaction is started after this many milliseconds. */
   readonly beginMs?: number;
-  /**
-   * The time limit for a transaction with more gas than Ethereum allows. A chain can allow so much that an endless loop
-   * would run for minutes. A transaction that exceeds the limit is dropped.
-   */
-  readonly largeMs?: number;
+  /** The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}. */
+  readonly transactionMs?: number;
+  /** Returns up to 32 bytes for the block's header. `isOutOfTime` says whether `beginMs` has left candidates untried. */
+  readonly extraData?: (isOutOfTime: boolean) => Uint8Array;
 }
 
 export interface ExecutorOptions {
@@ -92,8 +93,6 @@ const EXTRA_BYTES = 32;
 const GAS_PER_ITEM = 500n;
 /** The RLP items that every payload may have, for its header. */
 const HEADER_ITEMS = 100;
-/** The most gas that a transaction may have on Ethereum (EIP-7825). At worst, it takes about half a minute. */
-const USUAL_GAS = 2n ** 24n;
 
 /**
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
@@ -108,7 +107,11 @@ class Unacceptable extends Error {
   }
 }
 
+/** Thrown when a transaction exceeds the `transactionMs` of a build. */
+export class TooSlow extends Unacceptable {}
+
 export class Executor {
+  readonly senderTimes: SenderTimes = new SenderTimes();
   private readonly options: ExecutorOptions;
   /** The last block that this node built. It need not be executed again when it comes back for validation. */
   private built: ExecutedBlock | undefined;
@@ -138,7 +141,7 @@ export class Executor {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    { signal, beginMs = Infinity, largeMs }: BuildOptions = {},
+    { signal, beginMs = Infinity, transactionMs = Infinity, extraData }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { machine, impersonation } = this.options;
     const rules = this.options.rules.at(proposal.timestamp);
@@ -149,13 +152,12 @@ export class Executor {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
-          const execute = () => execution.include(tx);
-          const isLimited = largeMs !== undefined && tx.gasLimit > USUAL_GAS;
-          const run = isLimited ? () => machine.within(largeMs, execute) : execute;
+          const run = () =>
+            machine.within(transactionMs, () => this.senderTimes.charge(tx, () => execution.include(tx)));
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
-        await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
-        return execution.seal();
+        const isOutOfTime = await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
+        return execution.seal(extraData?.(isOutOfTime));
       };
       try {
         this.built = await machine.run({ ...parent, rules }, work, signal);
@@ -168,19 +170,14 @@ export class Executor {
         // Each failure starts the block again. Once the time is up, keep only the transactions that have succeeded.
         if (performance.now() > deadlineMs) accepted = accepted.slice(0, index + 1);
         const isLate = cause instanceof ExecutionTimeout;
-        if (isLate && largeMs !== undefined) {
-          // Leave the later large transactions to another block, because each of them might waste as much time.
-          accepted = accepted.filter((tx, i) => i < index || tx.gasLimit <= USUAL_GAS);
-          this.options.onUnacceptable(transaction, `execution takes more than ${largeMs} ms`);
-          continue;
-        }
-        // Without `largeMs`, a timeout means that this is only a preview of the next block. End the preview just before
+        if (isLate && transactionMs < Infinity) throw new TooSlow(transaction, cause);
+        // Without `transactionMs`, a timeout means that this is only a preview of the next block. End the preview just before
         // the slow transaction. After any other failure, remove only the failed transaction.
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
         // Strip the parenthesized dump of internal state that the EVM library appends to its error messages.
-        this.options.onUnacceptable(transaction, textOf(cause).split(" (")[0]!);
+        this.options.onUnacceptable(transaction, messageOf(cause).split(" (")[0]!);
       }
     }
   }
@@ -198,7 +195,7 @@ export class Executor {
   ): Promise<Verdict> {
     const { machine, get, waiting } = this.options;
     const rules = this.options.rules.at(proposal.timestamp);
-    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? parent.block.header.gasLimit);
+    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? rules.gasLimitAfter(parent.block.header));
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
     const { header, items } = decoded;
     const hash = bytesToHex(header.hash());
@@ -222,7 +219,7 @@ export class Executor {
           // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.
           const tx = waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
           if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
-          await execution.include(tx);
+          await this.senderTimes.charge(tx, () => execution.include(tx));
         }
         return execution.seal();
       };
@@ -232,7 +229,7 @@ export class Executor {
     } catch (error) {
       if (error instanceof ReadFailure) throw error;
       if (error instanceof ExecutionTimeout) return { type: "late" };
-      return { type: "invalid", reason: textOf(error) };
+      return { type: "invalid", reason: messageOf(error) };
     }
   }
 }
@@ -256,7 +253,7 @@ function decodePayload(bytes: Uint8Array, rules: Rules, gasLimit: bigint) {
     const header = createBlockHeaderFromBytesArray(fields, { common: rules });
     return header.extraData.length > EXTRA_BYTES ? "the extra data is too long" : { header, items };
   } catch (error) {
-    return textOf(error);
+    return messageOf(error);
   }
 }
 
@@ -273,16 +270,13 @@ function verdictOn(bytes: Uint8Array, block: ExecutedBlock): Verdict {
   };
 }
 
-function textOf(error: unknown): string {
-  return messageOf(error);
-}
-
 /** Whether a header has the expected values in the fields that are decided before any transaction runs. */
 function isStartOf(expected: BlockHeader, header: BlockHeader): boolean {
   return (
     Buffer.compare(expected.parentHash, header.parentHash) === 0 &&
     Buffer.compare(expected.mixHash, header.mixHash) === 0 &&
     expected.coinbase.equals(header.coinbase) &&
+    expected.gasLimit === header.gasLimit &&
     expected.timestamp === header.timestamp
   );
 }
@@ -309,7 +303,7 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
     coinbase: proposal.coinbase,
     mixHash: proposal.random,
     extraData: new Uint8Array(0),
-    gasLimit: proposal.gasLimit ?? header.gasLimit,
+    gasLimit: proposal.gasLimit ?? rules.gasLimitAfter(header),
     baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent, rules),
     excessBlobGas: header.calcNextExcessBlobGas(rules),
   };
@@ -320,7 +314,7 @@ function fits(execution: BlockExecution, tx: TypedTransaction, { usableGas }: Ru
   return execution.hasRoomFor(tx) && execution.gasUsed + tx.gasLimit <= usableGas;
 }
 
-/** Adds each candidate transaction that is valid in the current state and still fits into the block. */
+/** Adds each candidate transaction that is valid in the current state and still fits. Returns whether the deadline ended the block. */
 async function fill(
   vm: VM,
   rules: Rules,
@@ -328,7 +322,7 @@ async function fill(
   candidates: readonly TypedTransaction[],
   include: (tx: TypedTransaction) => Promise<unknown>,
   deadlineMs: number,
-): Promise<void> {
+): Promise<boolean> {
   /**
    * The senders with a transaction that was left out of the block. Their later transactions are skipped too, because
    * their nonces would leave a gap.
@@ -336,7 +330,7 @@ async function fill(
   const skipped = new Set<string>();
   let bytesLeft = BLOCK_BYTES - HEADER_BYTES;
   for (const tx of candidates) {
-    if (performance.now() > deadlineMs) return;
+    if (performance.now() > deadlineMs) return true;
     const sender = tx.getSenderAddress();
     const key = sender.toString();
     if (skipped.has(key)) continue;
@@ -360,4 +354,5 @@ async function fill(
       throw new Unacceptable(hashOf(tx), error);
     }
   }
+  return false;
 }

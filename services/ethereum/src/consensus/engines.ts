@@ -35,12 +35,13 @@ export interface EngineOptions {
   /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
   readonly first: First;
+  /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming | undefined;
-  /** Only Byzantine consensus has transitions. */
+  /** Under Byzantine consensus, the later changes of the chain's settings. They must be the same on every node. */
   readonly transitions?: readonly ChainTransition[] | undefined;
   /**
    * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
-   * on every node.
+   * on every node. Default: 1,000.
    */
   readonly downtimeBlocks?: number | undefined;
 }
@@ -62,8 +63,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const genesis = genesisOf(kind, validators, first);
   // Start without peers. The node tells the engine about them once it is running.
   const config = { crypto, genesis, peers: [], ...(signer && { signer }) };
-  const { periodS, emptyPeriodS } = paceOf(kind, timing);
-  const { epochBlocks, requestTimeoutSeconds } = timing;
+  const { periodS, emptyPeriodS, proposeMs } = paceOf(kind, timing);
+  const { epochBlocks } = timing;
   const signed = {
     ...config,
     periodMs: periodS * 1000,
@@ -73,7 +74,7 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const byzantine = {
     ...signed,
     transitions: (options.transitions ?? []).map(transitionOf),
-    ...(requestTimeoutSeconds && { proposeMs: requestTimeoutSeconds * 1000 }),
+    proposeMs,
     ...(downtimeBlocks && { downtimeBlocks }),
   };
   const difficulty = { ...DIFFICULTY, blockMs: periodS * 1000 };
@@ -96,11 +97,12 @@ export function createEngine(options: EngineOptions): CreatedEngine {
 
 function transitionOf(transition: ChainTransition): Transition {
   const { block: height, validators, restart } = transition;
-  const { periodS, emptyPeriodS } = paceOf("bft", transition);
+  const { periodS, emptyPeriodS, proposeMs } = paceOf("bft", transition);
   return {
     height,
     periodMs: periodS * 1000,
     emptyPeriodMs: emptyPeriodS * 1000,
+    proposeMs,
     ...(validators && { validators }),
     ...(restart && { restart }),
   };

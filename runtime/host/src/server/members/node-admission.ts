@@ -74,9 +74,15 @@ export class NodeAdmission {
     this.node = node;
   }
 
-  /** Whether the disk is outdated or damaged. The node then runs nothing but the admission process. */
+  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
   get abstains(): boolean {
-    return this.damage !== undefined || this.process?.standing?.verdict?.type === "outdated";
+    const { type } = this.process?.standing?.verdict ?? {};
+    return this.damage !== undefined || type === "outdated" || type === "retired";
+  }
+
+  /** Whether the disk is retired but undamaged, so that its groups may replay their logs for a backup. */
+  get mayReplay(): boolean {
+    return this.damage === undefined && this.verdict?.type === "retired";
   }
 
   /** Returns the reason why a group may not run on this node, or "" if it may. */
@@ -109,9 +115,10 @@ export class NodeAdmission {
   /**
    * Starts the process, and resolves once it has recorded this start, or {@link stop} was called.
    * @param storedGroups - The groups that have records in the log.
+   * @param origin - The origin of a first state that is not in the directory yet. Default: that of the directory.
    * @throws StorageError if the page cannot be written.
    */
-  async start(transport: Transport, storedGroups: readonly number[]): Promise<void> {
+  async start(transport: Transport, storedGroups: readonly number[], origin: Origin = this.origin): Promise<void> {
     const { node } = this;
     const { name, dataDir } = this.options;
     markIndependent(dataDir, this.options.isIndependent === true);
@@ -131,7 +138,7 @@ export class NodeAdmission {
     const process: HostedAdmission = new HostedAdmission({
       ...node,
       self: name,
-      config: this.configOf(storedGroups),
+      config: this.configOf(storedGroups, origin),
       log: pageFile,
       transport: {
         send: (to, _id, _codec, sent) => {
@@ -164,7 +171,7 @@ export class NodeAdmission {
   conclude(): HostError | undefined {
     const { verdict } = this;
     const { name, dataDir, isUnused } = this.options;
-    if (verdict === undefined) return undefined;
+    if (verdict === undefined || verdict.type === "retired") return undefined;
     if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
     if (verdict.type === "outdated") return undefined;
     if (verdict.type === "replaced") {
@@ -211,7 +218,7 @@ export class NodeAdmission {
     return isReplaced ? { type: "replaced" } : verdict;
   }
 
-  private configOf(storedGroups: readonly number[]): AdmissionOptions["config"] {
+  private configOf(storedGroups: readonly number[], origin: Origin): AdmissionOptions["config"] {
     const { options } = this;
     const { run, addresses } = this.node;
     const { name, dataDir, seed = "", resumesUnasked = false, founding = "all" } = options;
@@ -228,7 +235,7 @@ export class NodeAdmission {
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
       // A damaged disk runs no group, so its first state does not matter.
-      origin: this.damage === undefined ? this.origin : NO_ORIGIN,
+      origin: this.damage === undefined ? origin : NO_ORIGIN,
       resumesUnasked,
       storedGroups,
       isDamaged: this.damage?.type === "log",
