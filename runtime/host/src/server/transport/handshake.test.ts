@@ -22,6 +22,18 @@ function answerTo(change: Partial<Hello>, certificateFault?: string): ReturnType
   return judge({ ...hello, ...change }, own, [CHAIN_ID, LIMIT], certificateFault);
 }
 
+test("the handshake of version 6 is encoded as in the stored samples", () => {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+  assert.deepEqual(
+    [
+      hex(encode(helloCodec, { ...hello, settings: [CHAIN_ID] })),
+      hex(encode(answerCodec, { type: "welcome", version: 6, identity: own, settings: [] })),
+      hex(encode(answerCodec, { type: "refused", reason: "settings", text: "no" })),
+    ],
+    ["0851554f524154450a0606026e320173027232026e31010a2d2d636861696e2d6964013101", "0106026e31017302723100", "0203026e6f"],
+  );
+});
+
 test("a build with an earlier version is rejected, and a later one may extend its hello", () => {
   // An earlier release's hello has no settings at the end.
   const earlier = encode(helloCodec, { ...hello, oldest: 1, newest: 1 }).subarray(0, -1);

@@ -1,0 +1,82 @@
+/**
+ * Checks that `open` still reads the files that an earlier release wrote. CONTRIBUTING.md says when the samples may be
+ * written again.
+ */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { gunzipSync, gzipSync } from "node:zlib";
+
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { DEADLINE_MS } from "@quorate/testkit/wait";
+
+import { messagePortTransport, open, type OpenOptions, type Storage } from "../entries/consensus.ts";
+import { Journal } from "./members.fixture.ts";
+
+const LINES = ["in the snapshot", "in the log"] as const;
+
+function openJournal(options: Partial<OpenOptions<Journal>>) {
+  const transport = messagePortTransport({});
+  return open({ name: "a", members: ["a"], machine: new Journal(), transport, timeoutMs: DEADLINE_MS, ...options });
+}
+
+/** A storage with one file for each block. It gets the same blocks as IndexedDB, or as a user's own storage. */
+function blocksIn(folder: string): Storage {
+  fs.mkdirSync(folder, { recursive: true });
+  const fileOf = (index: number): string => path.join(folder, String(index));
+  const indexes = (): number[] => fs.readdirSync(folder).map(Number).toSorted((a, b) => a - b);
+  return {
+    read: () => new Map(indexes().map((index) => [index, fs.readFileSync(fileOf(index))])),
+    write: (index, block) => fs.writeFileSync(fileOf(index), block),
+    deleteBefore(end) {
+      for (const index of indexes()) if (index < end) fs.rmSync(fileOf(index));
+    },
+  };
+}
+
+function placesIn(folder: string) {
+  return [{ dataDir: path.join(folder, "data") }, { storage: blocksIn(path.join(folder, "blocks")) }];
+}
+
+/** Stores a folder's files as compressed JSON, with the content of each in base64. */
+function pack(folder: string, archive: URL): void {
+  const names = fs.readdirSync(folder, { recursive: true, encoding: "utf8" });
+  const files = names.filter((name) => fs.statSync(path.join(folder, name)).isFile());
+  const entries = files.map((name) => [name, fs.readFileSync(path.join(folder, name), "base64")]);
+  fs.writeFileSync(archive, gzipSync(JSON.stringify(entries)));
+}
+
+function unpack(archive: URL, folder: string): void {
+  for (const [name, content] of JSON.parse(String(gunzipSync(fs.readFileSync(archive)))) as [string, string][]) {
+    fs.mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
+    fs.writeFileSync(path.join(folder, name), content, "base64");
+  }
+}
+
+for (const protocol of ["raft", "paxos", "zab"] as const) {
+  test(`with ${protocol}, a member continues with a stored data directory, stored blocks and a stored backup`, async (t) => {
+    const archive = new URL(`../../../tests/data/earlier-open-${protocol}.json.gz`, import.meta.url);
+    if (process.env["QUORATE_SAMPLES"] === "write") {
+      const written = temporaryDirectory(t);
+      for (const place of placesIn(written)) {
+        await using replica = await openJournal({ protocol, ...place });
+        await replica.execute(LINES[0]);
+        await replica.snapshot();
+        await replica.execute(LINES[1]);
+        await fs.promises.writeFile(path.join(written, "backup"), await replica.backup());
+      }
+      pack(written, archive);
+    }
+
+    const folder = temporaryDirectory(t);
+    unpack(archive, folder);
+    const restoreFrom = () => fs.createReadStream(path.join(folder, "backup"));
+    for (const place of [...placesIn(folder), { dataDir: path.join(folder, "restored"), restoreFrom }]) {
+      await using replica = await openJournal({ protocol, ...place });
+      await replica.execute("new");
+      assert.deepEqual(await replica.read(({ lines }) => lines), [...LINES, "new"]);
+    }
+  });
+}
