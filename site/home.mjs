@@ -15,7 +15,7 @@ const CRASHING_TURN = 4;
  */
 export async function homePage() {
   const readme = readFileSync("README.md", "utf8");
-  const [section, example] = /^## A lock in a service\n([^]*?)(?=^## )/m.exec(readme);
+  const [section, example, explanation] = /^## A lock in a service\n\n(```[^]*?^```)([^]*?)(?=^## )/m.exec(readme);
   const rest = readme
     .replace(section, "")
     .replace(/^# .*/, "## What Quorate is for")
@@ -31,6 +31,7 @@ export async function homePage() {
     '</div>\n<div class="example">',
     example,
     '</div>\n<LockRun :events="$frontmatter.lockRun" />\n</div>',
+    explanation,
     rest,
   ].join("\n\n");
 }

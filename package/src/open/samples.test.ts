@@ -26,7 +26,11 @@ function openJournal(options: Partial<OpenOptions<Journal>>) {
 function blocksIn(folder: string): Storage {
   fs.mkdirSync(folder, { recursive: true });
   const fileOf = (index: number): string => path.join(folder, String(index));
-  const indexes = (): number[] => fs.readdirSync(folder).map(Number).toSorted((a, b) => a - b);
+  const indexes = (): number[] =>
+    fs
+      .readdirSync(folder)
+      .map(Number)
+      .toSorted((a, b) => a - b);
   return {
     read: () => new Map(indexes().map((index) => [index, fs.readFileSync(fileOf(index))])),
     write: (index, block) => fs.writeFileSync(fileOf(index), block),

@@ -62,7 +62,10 @@ export const meta = plain<SnapshotMeta>({
 /** Returns a line of a file of samples: a value's encoding in hexadecimal, and then the value as JSON in ASCII. */
 function sampleLine<T>(codec: Codec<T>, value: T): string {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-  const json = JSON.stringify(value, (_, part: unknown) => (part instanceof Uint8Array ? hex(part) : part)).replaceAll(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const json = JSON.stringify(value, (_, part: unknown) => (part instanceof Uint8Array ? hex(part) : part)).replaceAll(
+    /[^ -~]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
   return `${hex(encode(codec, value))} ${json}`;
 }
 

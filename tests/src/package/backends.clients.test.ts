@@ -15,7 +15,7 @@ import { until } from "@quorate/testkit/wait";
 import { Cluster } from "quorate/testing";
 
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS, WITH_TYPESCRIPT } from "./installed-package.ts";
 
 interface Instance {
   readonly program: Program;
@@ -128,5 +128,13 @@ for (const [backend, startBackend] of Object.entries(BACKENDS)) {
       assert.equal(await program.terminate(), 0, program.stderr);
       assert.doesNotMatch(program.stderr, /secret/);
     }
+  });
+
+  test(`the README's lock runs on ${backend}`, async (t) => {
+    const { address, failOver } = await startBackend(t);
+    await failOver?.();
+    installed.write("invoice.ts", exampleOf("A lock in a service").replace("connect()", `connect("${address}")`));
+    const { stdout, stderr } = await installed.shell(`${WITH_TYPESCRIPT} node invoice.ts`);
+    assert.equal(stdout, "invoice 1\n", stderr);
   });
 }

@@ -30,7 +30,11 @@ test("the handshake of version 6 is encoded as in the stored samples", () => {
       hex(encode(answerCodec, { type: "welcome", version: 6, identity: own, settings: [] })),
       hex(encode(answerCodec, { type: "refused", reason: "settings", text: "no" })),
     ],
-    ["0851554f524154450a0606026e320173027232026e31010a2d2d636861696e2d6964013101", "0106026e31017302723100", "0203026e6f"],
+    [
+      "0851554f524154450a0606026e320173027232026e31010a2d2d636861696e2d6964013101",
+      "0106026e31017302723100",
+      "0203026e6f",
+    ],
   );
 });
 
