@@ -20,7 +20,7 @@ interface Write {
   readonly resolve: (result: Promise<Committed>) => void;
 }
 
-/** A batch ends with the write that reaches either limit. */
+/** The limits on a batch's writes and bytes. The write that reaches either limit is the last one in its batch. */
 const MOST = { writes: 100, bytes: 100_000 };
 /** The next batch waits at most this long for the one before, whose connection may be half-open. */
 const PATIENCE_MS = 1000;

@@ -113,7 +113,7 @@ class Memory implements Operations {
     return rows === undefined ? "compacted" : { revision: this.revision, rows, next: null };
   }
 
-  /** Gives no list, so that every watch reads at once. The list only spares a database some queries. */
+  /** Returns no list of changed keys, so every watch reads its own changes. Such a list saves queries, which cost nothing in memory. */
   touched(): AnswerOf<"touched"> {
     return { revision: this.revision, keys: null };
   }

@@ -5,13 +5,13 @@ import type { Hex, NewEntry, QueueAnswer, QueueRequest } from "./store.ts";
 
 export interface Join {
   readonly entry: NewEntry;
-  /** Gets the entry's token, or null if the lock is busy, and the time at which the request was sent. Returns the entry's place. */
+  /** Is called with the entry's token, or null if the lock is busy, and the time at which the request was sent. Returns the entry's place. */
   readonly onAnswer: (token: number | null, askedAt: number) => Place | undefined;
   readonly onError: (error: unknown) => void;
 }
 
 interface Leave {
-  /** Gets whether the entry was still valid. */
+  /** Is called when the store has removed the entry, with whether the entry was still valid then. */
   readonly onAnswer: (wasValid: boolean) => void;
   /** Whether a request that got no answer may have removed the entry. A missing entry then proves nothing. */
   mayBeGone: boolean;
@@ -124,7 +124,7 @@ export class OwnQueue {
     for (const { onError } of this.joins.splice(0)) onError(error);
   }
 
-  /** Returns how long the waiters do not ask again. They poll often near the front of a queue that moves, and rarely otherwise. */
+  /** Returns how long the waiters pause before they poll the store again. They poll often near the front of a queue that moves, and rarely otherwise. */
   private pauseMs({ ahead, dueMs }: QueueAnswer, hasHints: boolean): number {
     const [first] = this.waiting.keys();
     // An entry that stays beyond its time is pinned by a transaction, and no hint announces the end of that.

@@ -57,7 +57,7 @@ export class Sync {
   private readonly queues = new Map<Hex, OwnQueue>();
   /** The queue of each entry from its request until its release. A hint may arrive before the answer to the join. */
   private readonly names = new Map<string, Hex>();
-  /** Who waits for the end of the current or the next request. Each gets its error, if it has one. */
+  /** The callbacks that wait for the end of the current or the next request. If that request fails, they get its error. */
   private readonly observers = new Set<(error?: unknown) => void>();
   private readonly backoff = new Backoff(1, POLL_MS);
   /** The times of the next heartbeat, the next sweep and the next look at the revision, on the clock of `performance.now`. */
@@ -163,7 +163,7 @@ export class Sync {
 
   private placeOf(name: Hex, { id, ttlMs }: NewEntry, token: number, askedAt: number): Place {
     const validity = this.keep(id, ttlMs, askedAt, () => place.lose());
-    // A client whose locks are all free and short never needs the connection for hints.
+    // Hints need a connection of their own. A client that never waits for a lock, and holds each only briefly, does without it.
     const timer = this.wantsHints ? undefined : setTimeout(() => this.listen(), WATCH_AFTER_MS).unref();
     const release = async (): Promise<boolean> => {
       clearTimeout(timer);

@@ -61,7 +61,7 @@ export class Watches {
     this.askSoon();
   }
 
-  /** Lets each watch read for itself, so that it meets the store's error. */
+  /** Wakes all waiting watches. Each then sends a read of its own, and so learns of the store's error. */
   wakeAll(): void {
     for (const { wake } of this.waiters) wake();
   }

@@ -256,7 +256,7 @@ export class Run<T> {
     const { coordination } = this;
     const { participants } = coordination;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    // Giving up on a lock early is of use only if another attempt can follow.
+    // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may retry.
     const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
     // Do not assign this function straight to `stop.listener`. V8 would then allocate it in the old generation, where it

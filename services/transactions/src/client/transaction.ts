@@ -83,7 +83,7 @@ interface Naming {
   readonly decider: string | undefined;
 }
 
-/** What all attempts of a run are to do. @internal */
+/** The function, the ORMs and the options that all attempts of one run share. @internal */
 export interface Job<T> {
   /** The `Transactions` object. Only its own nested runs join this one. */
   readonly owner: object;
@@ -101,7 +101,7 @@ export interface Job<T> {
   readonly isStrict: boolean;
   /** The `retry` option: whether `work` may be called more than once. */
   readonly mayRepeat: boolean;
-  /** Is set when the last attempt has ended. */
+  /** Whether the run's last attempt has ended. */
   hasEnded?: boolean;
 }
 
@@ -281,7 +281,7 @@ export class Transaction<T = unknown> {
     if (this.enlistments.every(({ state }) => state === "voted")) this.onAllVotes?.();
   }
 
-  /** Takes an error of the application's function, or of an ORM's transaction function. */
+  /** Handles an error that the application's function, or an ORM's transaction function, has thrown. */
   onThrown(thrown: unknown): void {
     // After the commit, the error can only come from one of the ORM's hooks.
     if (this.hasCommitted) this.options.onHookError(thrown);

@@ -227,7 +227,7 @@ function onPool<Handle, Options>(caller: string, pool: unknown, open: Open<Handl
   return new Orm({ lender: () => lender, open });
 }
 
-/** Does for a plain driver what an ORM's transaction function does. */
+/** Begins a transaction on a plain driver's connection, calls the work, and then commits or rolls back, as an ORM would. */
 async function transact<Connection extends PooledConnection>(
   begin: readonly string[],
   connecting: Promise<Connection>,

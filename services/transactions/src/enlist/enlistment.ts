@@ -45,7 +45,7 @@ interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAbort
 export class Enlistment implements LeaseHolder {
   readonly name: string;
   readonly lender: Lender;
-  /** Is set by the ORM's `BEGIN`. */
+  /** This database's branch of the transaction. It exists once the ORM has sent its `BEGIN`. */
   branch: DatabaseBranch | undefined;
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
@@ -169,7 +169,7 @@ export class Enlistment implements LeaseHolder {
     if (this.state === "opening") this.state = "active";
   }
 
-  /** Answers a `COMMIT` or a `ROLLBACK`. The latter never fails, because its error would hide the one that has caused it. */
+  /** Answers a `COMMIT` or a `ROLLBACK`. A rollback never fails, because its error would hide the reason for the rollback. */
   private async end(branch: DatabaseBranch, isCommit: boolean, isFromOrm: boolean): Promise<void> {
     if (isCommit) await this.vote();
     else if (this.state === "voted") await this.tx.decided.promise.catch(() => {});
@@ -180,7 +180,7 @@ export class Enlistment implements LeaseHolder {
     this.isAnswered ||= isFromOrm;
   }
 
-  /** Agrees to the commit, and waits for it. */
+  /** Reports that this ORM is ready to commit, and waits until all databases have committed. */
   private vote(): Promise<void> {
     const { tx } = this;
     if (this.state === "voted") return tx.decided.promise;

@@ -13,14 +13,14 @@ import { isError } from "@quorate/kernel";
 import type { Callback, Link } from "../participants/link.ts";
 import { END_LEASE, scopes } from "./pools.ts";
 
-/** What happens to a statement. */
+/** What the lease does with a statement that the ORM or the application sends on it. */
 export type Route =
-  /** It is no part of the branch, and goes to the connection as it is. */
+  /** The statement does not belong to the branch, and goes to the connection unchanged. */
   | { readonly type: "plain" }
-  /** It is not sent, and counts as done when `answer` resolves. */
+  /** The statement is not sent, and counts as done when `answer` resolves. */
   | { readonly type: "answered"; readonly answer: Promise<unknown> }
   | { readonly type: "refused"; readonly error: Error }
-  /** It is sent with the comment `label` in front, and `onEnd` gets its error or result. */
+  /** The statement is sent with the comment `label` in front, and `onEnd` gets its error or result. */
   | { readonly type: "watched"; readonly label: string; readonly onEnd: Callback };
 
 export interface LeaseHolder {
@@ -45,12 +45,12 @@ type Listener = (...args: unknown[]) => void;
 
 export class Lease {
   readonly link: Link;
-  /** The object that the ORM takes for its connection. */
+  /** The object that the ORM gets in place of the driver's connection. */
   readonly connection: object;
   isReleased = false;
   private readonly holder: LeaseHolder;
   private readonly giveBack: (real: unknown) => unknown;
-  /** An ORM takes each lease for a new connection, so its listeners would pile up unless we removed them. */
+  /** The listeners to remove at the release. An ORM treats each lease as a new connection, and adds its listeners again. */
   private readonly listeners: [string, Listener][] = [];
   /** The texts of named statements, which `pg` needs only once. It never learns those that we send with a label. */
   private readonly texts = new Map<string | undefined, string>();

@@ -31,7 +31,7 @@ const AS_TEXT = { rowsAsArray: true, nestTables: false, typeCast: (field: { stri
 export class Link {
   readonly real: DriverConnection;
   readonly driver: "pg" | "mysql2" | "mariadb";
-  /** Stands for the session. A pool of `mariadb` wraps the same session in a new object each time. */
+  /** An object that identifies the database session. A pool of `mariadb` wraps the same session in a new object each time. */
   readonly session: object;
   /** Is set by {@link destroy}, and resolves when the driver knows that the connection is gone. */
   closed: Promise<unknown> | undefined;
@@ -70,7 +70,7 @@ export class Link {
     };
   }
 
-  /** Calls the driver's method with these very arguments. */
+  /** Calls one of the driver's own methods, and passes the arguments on unchanged. */
   pass(method: "query" | "execute", ...args: unknown[]): unknown {
     return method === "query" ? this.query(...args) : this.real.execute(...args);
   }

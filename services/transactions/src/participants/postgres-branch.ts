@@ -21,7 +21,7 @@ const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'writ
  * tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
  */
 const TAKE_OVER = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
-/** Makes the commit wait for the disk, unless it does anyway. */
+/** The statement that makes the commit wait for the disk, even if the session has turned `synchronous_commit` off. */
 const DURABLE =
   "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
 const WRITES = new Set(["INSERT", "UPDATE", "DELETE", "MERGE"]);
@@ -32,7 +32,7 @@ const IN_FAILED_TRANSACTION = "25P02";
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {
-  /** Whether it leads through a pooler, which announces a process id of its own at the login. */
+  /** Whether the connection leads through a pooler, which announces a process id of its own at the login. */
   readonly isPooled: boolean;
   readonly hasUserTimeout: boolean;
 }
@@ -57,7 +57,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const shown = (await this.working().rows(`${sql}\n; ${first.join("; ")}`)).map((row) => row[0]!);
     const second =
       level === undefined ? [] : [AS_LOGIN, TAKE_TICKET, `SET LOCAL role = ${pg.escapeLiteral(shown[2]!)}`];
-    // Where the session had a stricter timeout than ours, it gets that one back.
+    // If the application has given its session a stricter timeout than ours, we restore that timeout.
     for (const [index, [name, ms]] of timeouts.entries()) {
       if (timeoutMsOf(shown[index]!) < ms) second.push(`SET LOCAL ${name} = '${shown[index]}'`);
     }
