@@ -264,7 +264,8 @@ export class ExecutionClient {
     this.predecessors ??= new Predecessors((transactions, earlier) => {
       const draft = earlier === undefined ? this.draft() : this.drafts.get(earlier)!;
       const parent = { ...head, stateRoot: (earlier ?? head).stateRoot };
-      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions);
+      // Stop before the time limit strikes, because a timeout would execute the sender's whole backlog again.
+      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions, 0.8 * CALL_MS);
     });
     return this.predecessors.after(sender.toString(), waiting);
   }
@@ -282,7 +283,7 @@ export class ExecutionClient {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    beginMs: number = Infinity,
+    beginMs: number,
   ): Promise<ExecutedBlock> {
     const block = await draft.executor.build(parent, proposal, candidates, { beginMs });
     this.drafts.set(block, draft);

@@ -27,7 +27,6 @@ import {
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
-import { SenderTimes } from "./sender-times.ts";
 
 /** The properties of a block that its proposer chooses. */
 export interface Proposal {
@@ -111,7 +110,6 @@ class Unacceptable extends Error {
 export class TooSlow extends Unacceptable {}
 
 export class Executor {
-  readonly senderTimes: SenderTimes = new SenderTimes();
   private readonly options: ExecutorOptions;
   /** The last block that this node built. It need not be executed again when it comes back for validation. */
   private built: ExecutedBlock | undefined;
@@ -152,8 +150,7 @@ export class Executor {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
-          const run = () =>
-            machine.within(transactionMs, () => this.senderTimes.charge(tx, () => execution.include(tx)));
+          const run = () => machine.within(transactionMs, () => execution.include(tx));
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
         const isOutOfTime = await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
@@ -219,7 +216,7 @@ export class Executor {
           // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.
           const tx = waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
           if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
-          await this.senderTimes.charge(tx, () => execution.include(tx));
+          await execution.include(tx);
         }
         return execution.seal();
       };

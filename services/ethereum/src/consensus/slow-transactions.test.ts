@@ -6,7 +6,6 @@ import { createAddressFromPrivateKey } from "@ethereumjs/util";
 import { until } from "@quorate/testkit/wait";
 
 import { encodePayload, Executor } from "../chain/executor.ts";
-import { SenderTimes } from "../chain/sender-times.ts";
 import { fundedAccounts } from "../development/accounts.ts";
 import { addresses, keys, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { hashOf } from "../execution/transactions.ts";
@@ -66,7 +65,7 @@ async function start(t: TestContext, { validators = VALIDATORS, freeGas = false 
     return [built.block.transactions.map(hashOf), tookMs] as const;
   };
   const reasons = (tx: TypedTransaction) => [...new Set(clients.map(({ pool }) => pool.dropped(hashOf(tx))?.reason))];
-  return { time, send, propose, reasons, logged };
+  return { time, send, propose, reasons, logged, clients };
 }
 
 test("all nodes drop a slow transaction once two of four validators have tried it, and its account goes on", async (t) => {
@@ -165,20 +164,32 @@ for (const freeGas of [false, true]) {
     });
   }
 
-  test(`a deployment with ${fees} passes a sender that asks for less gas but has used more time`, async (t) => {
+  test(`a deployment with ${fees} and five times the gas passes a heavy sender in the sixth block`, async (t) => {
     const { time, send, propose } = await start(t, { freeGas });
     time.limitsMs.fill(7000);
-    await send(slowFrom(0, 0), slowFrom(0, 1), deployment(7, 16_000_000));
-    await propose(0);
-    assert.deepEqual(await propose(0), [[deployment(7, 16_000_000), slowFrom(0, 1)].map(hashOf), 4000]);
+    const waiting = Array.from({ length: 8 }, (_, nonce) => slowFrom(0, nonce));
+    await send(...waiting, deployment(7, 5_000_000));
+    for (const tx of waiting.slice(0, 5)) assert.deepEqual(await propose(0), [[hashOf(tx)], 4000]);
+    assert.deepEqual(await propose(0), [[deployment(7, 5_000_000), waiting[5]!].map(hashOf), 4000]);
   });
 
-  test(`heavy senders share every second block, and the others keep the order by ${freeGas ? "arrival" : "tip"}`, async (t) => {
+  test(`a transfer with ${fees} passes new heavy senders, although its account has been busy`, async (t) => {
+    const { time, send, propose } = await start(t, { freeGas });
+    time.limitsMs.fill(30_000);
+    await send(slowFrom(5, 0), slowFrom(5, 1), slowFrom(5, 2));
+    await propose(0);
+    time.limitsMs.fill(7000);
+    await send(slowFrom(0), slowFrom(1), slowFrom(2), transfer(5, 3, PAYEE));
+    await propose(1);
+    assert.deepEqual(await propose(2), [[transfer(5, 3, PAYEE), slowFrom(1)].map(hashOf), 4000]);
+  });
+
+  test(`heavy senders take turns in ${freeGas ? "every second block if gas is free" : "all blocks if their tips are equal"}`, async (t) => {
     const { time, send, propose } = await start(t, { freeGas });
     time.limitsMs.fill(7000);
     const waiting = [0, 1, 2].map((sender) => [0, 1, 2, 3, 4].map((nonce) => slowFrom(sender, nonce)));
     await send(...waiting.flat());
-    for (const [block, sender] of [0, 1, 0, 2, 0, 1, 0, 2].entries()) {
+    for (const [block, sender] of (freeGas ? [0, 1, 0, 2, 0, 1, 0, 2] : [0, 1, 2, 0, 1, 2, 0, 1]).entries()) {
       assert.deepEqual(await propose(block % 4), [[hashOf(waiting[sender]!.shift()!)], 4000]);
     }
   });
@@ -202,17 +213,37 @@ test("while blocks have time for everybody, a heavy sender's higher tip comes fi
   }
 });
 
-test("at most 10 s count against a sender, they halve in five minutes, and its nonces stay in order", async (t) => {
-  const { time } = await start(t);
-  const times = new SenderTimes();
-  const [early, late] = [[slowFrom(0), transfer(0, 1, PAYEE)], slowFrom(1)];
-  const use = (tx: TypedTransaction, ms: number) => times.charge(tx, () => Promise.resolve((time.nowMs += ms)));
-  await use(slowFrom(0), 100_000);
-  time.nowMs += 300_000;
-  await use(late, 4500);
-  assert.deepEqual(times.lightestFirst([...early, late]), [late, ...early]);
-  await use(late, 1000);
-  assert.deepEqual(times.lightestFirst([late, ...early]), [...early, late]);
+test("in a fair block, a transfer neither passes its sender's heavy transaction nor pulls the next one forward", async (t) => {
+  const { send, clients } = await start(t);
+  const [first, ...later] = [transfer(0, 0, PAYEE), slowFrom(0, 1), transfer(0, 2, PAYEE)];
+  const other = deployment(7, 500_000);
+  await send(first, ...later, other);
+  assert.deepEqual(clients[0]!.pool.inFairOrder([first, ...later, other]), [first, other, ...later]);
+});
+
+test("a block keeps the large transactions that came before a slow one", async (t) => {
+  const { send, propose } = await start(t, { freeGas: true });
+  await send(deployment(7, 900_000), slowFrom(0));
+  assert.deepEqual(await propose(0), [[hashOf(deployment(7, 900_000))], 4000]);
+});
+
+test("a block that runs out of time still reports a slow transaction", async (t) => {
+  const { time, send, propose, reasons } = await start(t, { validators: [], freeGas: true });
+  time.limitsMs.fill(7000);
+  const twiceAsSlow = createTx({ data: "0x5f545f545f5f5f5f335afa", gasLimit: 10_000_000 }, { common: rules }).sign(
+    KEYS[0]!,
+  );
+  await send(twiceAsSlow, slowFrom(1), slowFrom(2));
+  assert.deepEqual(await propose(0), [[hashOf(slowFrom(1))], 12_000]);
+  assert.deepEqual(reasons(twiceAsSlow), ["slow"]);
+});
+
+test("an estimate behind a long backlog of its own sender executes no transaction twice", async (t) => {
+  const { time, send, clients } = await start(t);
+  time.meanwhile = async () => (time.nowMs += 100);
+  await send(slowFrom(0, 0), slowFrom(0, 1), slowFrom(0, 2));
+  await clients[0]!.afterWaiting(addresses[0]!);
+  assert.equal(time.nowMs, 4100);
 });
 
 test("a running chain does not drop a transaction that only one of its four validators reports", async (t) => {

@@ -10,8 +10,8 @@
  * Reports affect only the pools. A block that contains a reported transaction is as valid as any other.
  *
  * Time can end a block long before gas does, and then no rising base fee holds back a sender that always has work waiting.
- * So a block in the pool's order that runs out of time is followed by a _fair block_, which begins with the senders that have
- * used the least time. The block after that has the pool's order again, so that many accounts cannot keep out a high tip.
+ * So a block in the pool's order that runs out of time is followed by a _fair block_, which prefers small transactions and
+ * long waits to tips. The block after that has the pool's order again, so that many accounts cannot keep out a high tip.
  */
 
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
@@ -57,7 +57,7 @@ export class SlowTransactions {
     const isUnreported = (hash: Hex): boolean => reporters.get(hash)?.has(proposal.coinbase.toString()) !== true;
     const isFair = bytesToHex(parent.block.header.extraData) === OUT_OF_TIME;
     for (let candidates = client.candidates(); ;) {
-      if (isFair) candidates = client.executor.senderTimes.lightestFirst(candidates);
+      if (isFair) candidates = client.pool.inFairOrder(candidates);
       const report = candidates.map(hashOf).find((hash) => isSlow(hash) && isUnreported(hash));
       const others = candidates.filter((tx) => !isSlow(hashOf(tx)));
       const extraData = (isOutOfTime: boolean) => hexToBytes(report ?? (isOutOfTime && !isFair ? OUT_OF_TIME : "0x"));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Script } from "node:vm";
 
 import { createAddressFromString, hexToBytes, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
@@ -57,6 +58,21 @@ test("time in which the process is paused counts neither in a loop nor inside a 
     used.push((await machine.run(base, work)).execResult.executionGasUsed);
   }
   assert.deepEqual(used, [1_000_000n, 50_000n]);
+});
+
+test("the attempts of a precompiled contract that a pause has interrupted do not add up to the time limit", async (t) => {
+  let cpuMs = 0;
+  t.mock.method(Stopwatch, "cpuMs", () => cpuMs);
+  const interrupted = (): never => {
+    cpuMs += 40_000;
+    throw Object.assign(new Error("timed out"), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
+  };
+  t.mock.method(Script.prototype, "runInContext", interrupted, { times: 2 });
+  const data = Buffer.alloc(213);
+  data.writeUInt32BE(50_000);
+  const call = { to: createAddressFromString(`0x${"9".padStart(40, "0")}`), data, gasLimit: 1_000_000n };
+  const { execResult } = await create({ limitMs: 60_000 }).run(base, (vm) => vm.evm.runCall(call));
+  assert.deepEqual([execResult.executionGasUsed, cpuMs], [50_000n, 80_000]);
 });
 
 test("other work that the thread does while an execution waits for the disk or has yielded does not count", async (t) => {

@@ -41,7 +41,7 @@ function reasonOf(message: string, rules: Rules): string {
   if (/chain id|chainId/i.test(message)) {
     return `invalid chain id for signer: want ${rules.chainId()}`;
   }
-  if (/EIP-7825/.test(message)) return `transaction gas limit too high (cap: ${gasCap(rules)})`;
+  if (/EIP-7825/.test(message)) return `transaction gas limit too high (cap: ${rules.param("maxTransactionGasLimit")})`;
   if (/signature|s-values/i.test(message)) return "invalid sender";
   if (/with ID \d+ unknown/.test(message)) return "transaction type not supported";
   if (/initcode size/.test(message)) return "max initcode size exceeded";
@@ -49,10 +49,6 @@ function reasonOf(message: string, rules: Rules): string {
     return "max priority fee per gas higher than max fee per gas";
   }
   return `rlp: ${message.split(" (")[0]}`;
-}
-
-function gasCap(rules: Rules): bigint {
-  return rules.param("maxTransactionGasLimit");
 }
 
 /**

@@ -145,7 +145,8 @@ test("transactions that their sender can no longer pay are dropped", async () =>
   for (const tx of [small, large, other]) await pool.add(tx);
   const { hash } = await extend(client, chain.genesis, payment(0, 0, 6_000n * ether));
   await chain.adopt(hash);
-  assert.deepEqual(client.candidates(), [small, other]);
+  // The tips are equal, so the sender that the block has just served comes last.
+  assert.deepEqual(client.candidates(), [other, small]);
   assert.equal(pool.dropped(hashOf(large))?.reason, "unpayable");
   // The pool must also notice when a balance drops without any transaction from that account.
   await client.edit((vm) => vm.stateManager.putAccount(addresses[1]!, new Account()));

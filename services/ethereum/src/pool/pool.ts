@@ -55,6 +55,8 @@ interface Queue {
   next: bigint;
   /** The maximum total cost of these transactions to their sender, in wei. */
   cost: bigint;
+  /** The number of blocks for which the sender has been waiting, including the next one. Each mined transaction ends a wait. */
+  waited: number;
   readonly byNonce: Map<bigint, TypedTransaction>;
 }
 
@@ -188,6 +190,21 @@ export class TransactionPool {
   }
 
   /**
+   * Sorts some of the pool's transactions by their gas limit divided by their sender's wait, whatever their tips. Small
+   * transactions come first, and a large one moves up with each block. Schedulers call this "highest response ratio next".
+   */
+  inFairOrder(transactions: readonly TypedTransaction[]): readonly TypedTransaction[] {
+    const largest = new Map<string, number>();
+    const weighed = transactions.map((tx) => {
+      const sender = tx.getSenderAddress().toString();
+      // A transaction counts as no smaller than its sender's earlier ones, which keeps the nonces in order.
+      largest.set(sender, Math.max(largest.get(sender) ?? 0, Number(tx.gasLimit)));
+      return { tx, weight: largest.get(sender)! / this.queues.get(sender)!.waited };
+    });
+    return weighed.toSorted((a, b) => a.weight - b.weight).map(({ tx }) => tx);
+  }
+
+  /**
    * Returns the sender's pending transactions that must run before one with the given nonce. Without a nonce, it
    * returns all of them up to the first gap.
    */
@@ -267,8 +284,11 @@ export class TransactionPool {
         if (!this.byHash.has(hashOf(tx))) this.insert(tx, tx.nonce);
       }
     }
+    for (const queue of this.queues.values()) queue.waited += added.length;
     for (const { block } of added) {
       for (const tx of block.transactions) {
+        const queue = this.queues.get(tx.getSenderAddress().toString());
+        if (queue !== undefined) queue.waited = 1;
         this.forgetDrop(hashOf(tx));
         this.advance(tx, tx.getSenderAddress(), undefined, tx.nonce + 1n);
         for (const { authority, nonce } of this.authorizations(tx)) {
@@ -374,7 +394,7 @@ export class TransactionPool {
     const key = sender.toString();
     let queue = this.queues.get(key);
     if (queue === undefined) {
-      queue = { next, cost: 0n, byNonce: new Map() };
+      queue = { next, cost: 0n, waited: 1, byNonce: new Map() };
       this.queues.set(key, queue);
     }
     return queue;
@@ -459,7 +479,8 @@ export class TransactionPool {
 
   private ranked(baseFee: bigint, transactionsOf: (queue: Queue) => Iterable<TypedTransaction>): readonly Ranked[] {
     const all: Ranked[] = [];
-    for (const queue of this.queues.values()) {
+    // Of senders with equal tips, the one that has waited longest comes first, so that a busy sender cannot take every block.
+    for (const queue of [...this.queues.values()].toSorted((a, b) => b.waited - a.waited)) {
       // A transaction ranks no higher than its sender's earlier ones, because it cannot enter a block without them.
       let lowest: bigint | undefined;
       let next = queue.next;

@@ -2,6 +2,7 @@
 
 import type { Block } from "@ethereumjs/block";
 import type { ExecResult } from "@ethereumjs/evm";
+import { bigIntMin } from "@ethereumjs/util";
 import type { RunTxResult, VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
@@ -28,7 +29,7 @@ import { readBlockOverrides, readOverrides } from "./override-parameters.ts";
 export const CALL_GAS = 50_000_000n;
 
 export function gasOf({ gas = CALL_GAS }: Message): bigint {
-  return lowest(gas, CALL_GAS);
+  return bigIntMin(gas, CALL_GAS);
 }
 
 /** The RPC parameters that follow a call's message: the block, the state overrides, and the block overrides. */
@@ -111,8 +112,4 @@ export function outputOf({ exceptionError, returnValue }: ExecResult): Uint8Arra
   if (exceptionError === undefined) return returnValue;
   if (exceptionError.error === "revert") throw reverted(returnValue);
   throw refused(exceptionError.error);
-}
-
-export function lowest(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
 }

@@ -6,6 +6,7 @@
 
 import type { Block } from "@ethereumjs/block";
 import type { TypedTransaction } from "@ethereumjs/tx";
+import { bigIntMin } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
@@ -16,7 +17,7 @@ import type { Rules } from "../execution/rules.ts";
 import { beginBlock } from "../execution/system-contracts.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
-import { inContext, CALL_GAS, type Context, lowest, outputOf, type CallContext } from "./calls.ts";
+import { inContext, CALL_GAS, type Context, outputOf, type CallContext } from "./calls.ts";
 import { refused } from "./errors.ts";
 
 /**
@@ -73,7 +74,7 @@ function nextBlock(client: ExecutionClient): Block {
   const start = startOf(head, proposal, rules);
   // Use the head block's base fee if it is lower than the next block's. Clients derive their fees from the head block,
   // and the estimate would fail if those did not cover the base fee.
-  const baseFeePerGas = lowest(start.baseFeePerGas, head.block.header.baseFeePerGas!);
+  const baseFeePerGas = bigIntMin(start.baseFeePerGas, head.block.header.baseFeePerGas!);
   const block = emptyBlock(head.block, { ...start, baseFeePerGas }, rules);
   nextBlocks.set(head, { key, block });
   return block;
@@ -113,12 +114,12 @@ async function withMostGas(message: Message, vm: VM, block: Block, rules: Rules)
   const { balance = 0n } = (await vm.stateManager.getAccount(message.from)) ?? {};
   // From the Osaka hardfork on, a transaction's gas is capped (EIP-7825).
   const most = rules.isActivatedEIP(7825) ? rules.param("maxTransactionGasLimit") : CALL_GAS;
-  const cap = lowest(lowest(block.header.gasLimit, rules.usableGas), most);
-  const wanted = lowest(message.gas ?? cap, cap);
+  const cap = bigIntMin(block.header.gasLimit, rules.usableGas, most);
+  const wanted = bigIntMin(message.gas ?? cap, cap);
   const price = message.gasPrice ?? message.maxFeePerGas ?? 0n;
   const left = balance - (message.value ?? 0n);
   if (price > 0n && left < 0n) throw new MessageRefused("insufficient funds for transfer");
-  const maximum = price === 0n ? wanted : lowest(wanted, left / price);
+  const maximum = price === 0n ? wanted : bigIntMin(wanted, left / price);
   const tx = transactionOf(message, maximum, rules);
   if (maximum < tx.getMinimumGasLimit()) {
     throw new MessageRefused(`gas required exceeds allowance (${maximum})`);

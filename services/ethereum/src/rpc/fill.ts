@@ -1,10 +1,11 @@
 /** Fills in a transaction's missing nonce, gas limit and fees, so that it can be signed. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
+import { bigIntMin } from "@ethereumjs/util";
 
 import { type Message, transactionOf } from "../execution/message.ts";
 import type { ExecutionClient } from "../execution-client.ts";
-import { asRpcError, lowest } from "./calls.ts";
+import { asRpcError } from "./calls.ts";
 import { invalidParams, refused } from "./errors.ts";
 import { estimate } from "./estimates.ts";
 import { suggestedTip } from "./suggested-tip.ts";
@@ -34,5 +35,5 @@ function feesOf(client: ExecutionClient, message: Message): Partial<Message> {
   const cap = maxFeePerGas ?? gasPrice ?? client.baseFee + tip;
   const hasOnePrice = type === undefined ? gasPrice !== undefined : type < 2n;
   if (hasOnePrice && authorizationList === undefined) return { gasPrice: cap };
-  return { gasPrice: undefined, maxFeePerGas: cap, maxPriorityFeePerGas: lowest(tip, cap) };
+  return { gasPrice: undefined, maxFeePerGas: cap, maxPriorityFeePerGas: bigIntMin(tip, cap) };
 }
