@@ -83,7 +83,7 @@ function chooseSamples<T>(codec: Codec<T>, values: readonly T[]): string[] {
     const ofType = values.filter((value) => typeOf(value) === type);
     const lines = ofType.map((value) => sampleLine(codec, decode(codec, encode(codec, value))));
     lines.sort((a, b) => a.length - b.length);
-    return [...new Set([0.1, 0.2, 0.3].map((rank) => lines[Math.floor(rank * lines.length)]!))];
+    return Array.from(new Set([0.1, 0.2, 0.3].map((rank) => lines[Math.floor(rank * lines.length)]!)));
   });
 }
 
