@@ -264,8 +264,7 @@ export class ExecutionClient {
     this.predecessors ??= new Predecessors((transactions, earlier) => {
       const draft = earlier === undefined ? this.draft() : this.drafts.get(earlier)!;
       const parent = { ...head, stateRoot: (earlier ?? head).stateRoot };
-      // Stop before the time limit strikes, because a timeout would execute the sender's whole backlog again.
-      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions, 0.8 * CALL_MS);
+      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions);
     });
     return this.predecessors.after(sender.toString(), waiting);
   }
@@ -283,7 +282,7 @@ export class ExecutionClient {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    beginMs: number,
+    beginMs: number = Infinity,
   ): Promise<ExecutedBlock> {
     const block = await draft.executor.build(parent, proposal, candidates, { beginMs });
     this.drafts.set(block, draft);

@@ -30,10 +30,10 @@ function slowFrom(sender: number, nonce: number = 0): TypedTransaction {
 }
 
 /** Starts three of four validators and a follower, on clocks that only slow transactions advance. */
-async function start(t: TestContext, { validators = VALIDATORS, freeGas = false } = {}) {
+async function start(t: TestContext, { validators = VALIDATORS, freeGas = false, cpuShare = 1 } = {}) {
   const time = { nowMs: 0, limitsMs: [3000, 3000, 3000, 3000], meanwhile: async (): Promise<unknown> => undefined };
   t.mock.method(performance, "now", () => time.nowMs);
-  t.mock.method(Stopwatch, "cpuMs", () => time.nowMs);
+  t.mock.method(Stopwatch, "cpuMs", () => cpuShare * time.nowMs);
   t.mock.method(WorldState.prototype, "getStorage", async () => {
     await time.meanwhile();
     time.nowMs += 4000;
@@ -143,8 +143,8 @@ test("under proof of work, which has no validators, one report drops a transacti
 });
 
 /** Returns a quick deployment with a lower tip than `slowFrom` pays. */
-function deployment(sender: number, gasLimit: number): TypedTransaction {
-  return createTx({ data: "0x00", gasLimit, gasPrice: 2_000_000_000n }, { common: rules }).sign(keys[sender]!);
+function deployment(sender: number, gasLimit: number, gasPrice: bigint = 2_000_000_000n): TypedTransaction {
+  return createTx({ data: "0x00", gasLimit, gasPrice }, { common: rules }).sign(keys[sender]!);
 }
 
 const BATCH = Array.from({ length: 300 }, (_, nonce) => transfer(5, nonce, PAYEE));
@@ -238,12 +238,20 @@ test("a block that runs out of time still reports a slow transaction", async (t)
   assert.deepEqual(reasons(twiceAsSlow), ["slow"]);
 });
 
-test("an estimate behind a long backlog of its own sender executes no transaction twice", async (t) => {
-  const { time, send, clients } = await start(t);
-  time.meanwhile = async () => (time.nowMs += 100);
+test("a sender that raises its tip keeps the blocks for which it has waited", async (t) => {
+  const { time, send, propose } = await start(t);
+  time.limitsMs.fill(7000);
+  await send(...Array.from({ length: 8 }, (_, nonce) => slowFrom(0, nonce)), deployment(7, 5_000_000));
+  for (let block = 0; block < 5; block++) await propose(0);
+  const raised = deployment(7, 5_000_000, 2_500_000_000n);
+  await send(raised);
+  assert.deepEqual(await propose(0), [[raised, slowFrom(0, 5)].map(hashOf), 4000]);
+});
+
+test("an estimate sees all of its sender's waiting transactions, also if a busy machine takes long for them", async (t) => {
+  const { send, clients } = await start(t, { cpuShare: 0.1 });
   await send(slowFrom(0, 0), slowFrom(0, 1), slowFrom(0, 2));
-  await clients[0]!.afterWaiting(addresses[0]!);
-  assert.equal(time.nowMs, 4100);
+  assert.equal((await clients[0]!.afterWaiting(addresses[0]!))?.block.transactions.length, 3);
 });
 
 test("a running chain does not drop a transaction that only one of its four validators reports", async (t) => {

@@ -176,7 +176,10 @@ export class TransactionPool {
     // The call above counted on the slots of the transaction that is being replaced. If it has evicted that very
     // transaction, it has counted them twice, so make room again.
     if (old !== undefined && !this.drop(hashOf(old), replaced(hash))) this.makeRoom(slotsOf(tx), rank);
-    this.lineUp(this.insert(tx, account.nonce));
+    const current = this.insert(tx, account.nonce);
+    // Replacing a sender's only transaction creates a new queue. Keep the wait, or raising a tip would set the sender back.
+    if (queue !== undefined) current.waited = queue.waited;
+    this.lineUp(current);
     for (const listener of this.listeners) listener(tx);
     return hash;
   }
