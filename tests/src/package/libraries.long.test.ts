@@ -177,6 +177,8 @@ test("a bundle for browsers has only what the program uses", async () => {
   }
 });
 
+// These bundles have no banner, so the ES module cannot load `ws`, as the install page says. Only the CommonJS bundle
+// therefore opens a WebSocket here. The next test opens one from an ES module.
 for (const format of ["esm", "cjs"] as const) {
   test(`the clients run from a bundle for servers (${format}), without optional packages`, async () => {
     const program = `
@@ -187,7 +189,7 @@ for (const format of ["esm", "cjs"] as const) {
       export async function work(etcd, http) {
         const q = connect(etcd);
         await q.lock("a", (lock) => lock.put("b", "1"));
-        await storeDocument(http);
+        ${format === "cjs" ? "await storeDocument(http);" : ""}
         console.log(await q.get("b"), typeof Chubby, typeof Transactions);
         await q.close();
       }`;
@@ -210,6 +212,10 @@ test("with the guide's banner, a bundle that is an ES module can use the clients
     "server.js",
     `import { Chubby } from "quorate/chubby";
     import { Mesh } from "quorate/mesh";
+    ${STORE_A_DOCUMENT}
+    // From Node 22 on, the client would fall back on this class, and so hide that it cannot load ws.
+    delete globalThis.WebSocket;
+    await storeDocument("http://" + process.argv[2]);
     const cell = new Chubby({ endpoints: [process.argv[2]] });
     const mesh = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
     console.log(Array.isArray(await cell.list("/")), mesh.members.length);
@@ -221,7 +227,7 @@ test("with the guide's banner, a bundle that is an ES module can use the clients
     "cell.mjs",
     `import { execSync } from "node:child_process";
     import { Cluster } from "quorate/testing";
-    const cluster = await Cluster.start({ nodes: 1, services: ["chubby"] });
+    const cluster = await Cluster.start({ nodes: 1, services: ["chubby", "documents"] });
     execSync("node dist/server.mjs " + cluster.address("n1", "http"), { stdio: "inherit" });
     await cluster.close();`,
   );
