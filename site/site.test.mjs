@@ -237,7 +237,7 @@ for (const [colorScheme, width] of [
       "protocols/raft.html",
       "guides/chubby.html",
       "api/quorate.testing.html",
-      "source/examples/order.mjs.html",
+      "source/examples/order.ts.html",
     ]) {
       await go(page, name);
       assert.deepEqual(await violations(page), [], name);

@@ -19,7 +19,7 @@ const OTHER_PAGES = {
  * Running an example leaves dependencies, builds, data and perhaps secrets in its folder. None of that is published.
  */
 const SKIPPED = /^(\..*|node_modules|dist|data|package-lock\.json)$/;
-const SHIPPED = /\.(md|png|svg|m?js|ts|json|html|css|sql)$/;
+const SHIPPED = /\.(md|png|svg|ts|json|html|css|sql)$/;
 /** Matches a block or span of code, which is left alone, or else a link or an image. */
 const CODE_OR_LINK = /^```[^]*?^```|`[^`\n]*`|!?\[((?:`[^`\n]*`|[^\]`])*)\]\(([^)\s#]+)(#[^)\s]*)?\)/gm;
 

@@ -40,7 +40,7 @@ export async function useExample(t: TestContext, application: Application): Prom
   const CLUSTER = COPIES.map((at) => `n${at}=${host}:${PORT_BASE + 1 + at * NODE_PORTS}`).join();
   const start = (at: number): Promise<void> => {
     const variables = { NAME: `n${at}`, PORT: `${3000 + at}`, CLUSTER };
-    return application.start(`n${at}`, [process.execPath, "server.mjs"], variables);
+    return application.start(`n${at}`, [process.execPath, "server.ts"], variables);
   };
   await Promise.all(COPIES.map(start));
   const browser = await launchBrowser(t);

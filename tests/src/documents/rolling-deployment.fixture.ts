@@ -35,7 +35,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
   t.after(() => balancer.close());
   const deploy = async (beforeSwitch?: () => Promise<void>): Promise<void> => {
     const variables = { PORT: `${BALANCER_PORT + release + 1}` };
-    await application.start(`release ${release + 1}`, [process.execPath, "server.mjs"], variables);
+    await application.start(`release ${release + 1}`, [process.execPath, "server.ts"], variables);
     await beforeSwitch?.();
     release++;
   };

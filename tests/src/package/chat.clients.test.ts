@@ -8,10 +8,11 @@ import { after, before, test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
-import { peerFile } from "@quorate/testkit/peers/installed";
+import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { build } from "esbuild";
+import { chromium } from "playwright-core";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -30,10 +31,11 @@ const { io } = createRequire(`${modules}/`)("socket.io-client") as { io: (url: s
 
 before(async () => {
   await installed.install();
-  for (const name of ["socket.io", "socket.io-client"])
+  for (const name of ["socket.io", "socket.io-client", ".bin/esbuild"])
     fs.symlinkSync(path.join(modules, name), path.join(installed.directory, "node_modules", name));
-  for (const file of ["index.html", "server.mjs"])
+  for (const file of ["index.html", "package.json", "page.ts", "server.ts"])
     fs.copyFileSync(path.join(ROOT, "examples/chat", file), path.join(installed.directory, file));
+  await installed.succeeds("npm run prestart");
 });
 after(() => installed.remove());
 
@@ -55,7 +57,7 @@ class Instance {
   async start(t: TestContext, others: readonly Instance[]): Promise<this> {
     const seeds = [this, ...others].map(({ host }) => host).join();
     const env = { HOST: this.host, PORT: "7503", MESH_SEEDS: seeds, MESH_SECRET: "a secret of the mesh" };
-    this.program = new Program(process.execPath, ["server.mjs"], env, { cwd: installed.directory });
+    this.program = new Program(process.execPath, ["server.ts"], env, { cwd: installed.directory });
     atEnd(t, () => this.program.killed());
     await this.program.prints(/listening/, COMMAND_MS);
     const auth = { user: this.user, room: "lobby" };
@@ -68,6 +70,23 @@ class Instance {
     return this;
   }
 }
+
+test("a user in a browser talks to a user of another instance", async (t) => {
+  const ada = await new Instance("ada").start(t, []);
+  const bob = await new Instance("bob").start(t, [ada]);
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+  atEnd(t, () => browser.close());
+  const page = await browser.newPage();
+  page.setDefaultTimeout(COMMAND_MS);
+  await page.goto(`http://${ada.host}:7503/?user=cy`);
+  await page.locator("#users", { hasText: "bob" }).waitFor();
+  await page.locator("#lines", { hasText: "0" }).waitFor();
+  await page.getByLabel("Message").fill("Hello");
+  await page.getByText("Send").click();
+  await until(() => bob.heard.includes("cy: Hello"));
+  bob.socket.emit("say", "Welcome");
+  await page.getByText("bob: Welcome").waitFor();
+});
 
 test("users hear each other once and in order while every instance is killed or stopped, and replaced", async (t) => {
   const running: Instance[] = [];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { after, before, describe, test, type TestContext } from "node:test";
+import { after, before, describe, test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
@@ -22,21 +22,21 @@ before(() => installed.install());
 after(() => installed.remove());
 
 describe("an example works in an empty folder", { concurrency: 2 }, () => {
-  for (const file of fs.readdirSync(EXAMPLES).filter((name) => /\.m[jt]s$/.test(name))) {
+  for (const file of fs.readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
     test(file, async (t) => {
       const text = fs.readFileSync(path.join(EXAMPLES, file), "utf8");
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
       assert.ok(index.includes(`](${file})`), "the README lists it");
       const { packages, command, output } = instructionsIn(text);
-      if (command.includes("postgres://") && !PostgresServer.isInstalled) return t.skip("needs PostgreSQL");
       const folder = temporaryDirectory(t);
       fs.writeFileSync(path.join(folder, file), text);
       for (const name of packages) provide(name, folder);
-      const script = `cd "$0" && ${await withDatabases(t, command)}`;
+      fs.writeFileSync(path.join(folder, "package.json"), '{ "type": "module" }');
       const program = new Program(
         "sh",
-        ["-c", script, folder],
-        file.endsWith("ts") ? { NODE_OPTIONS: TYPESCRIPT_OPTIONS } : {},
+        ["-c", `exec ${command}`],
+        { NODE_OPTIONS: TYPESCRIPT_OPTIONS },
+        { cwd: folder },
       );
       atEnd(t, () => program.kill());
       const ran = await program.complete("", COMMAND_MS);
@@ -118,14 +118,4 @@ function provide(name: string, folder: string): void {
   // Provide the dependencies at the top level too, as npm does. Quorate looks there for the EVM's dependencies.
   const { dependencies = {} } = JSON.parse(fs.readFileSync(`${source}/package.json`, "utf8"));
   for (const dependency of Object.keys(dependencies)) provide(dependency, folder);
-}
-
-/** Replaces the addresses of two databases in a command by those of a new server. */
-async function withDatabases(t: TestContext, command: string): Promise<string> {
-  if (!command.includes("postgres://")) return `exec ${command}`;
-  const server = new PostgresServer();
-  atEnd(t, () => server.remove());
-  await server.start();
-  const urls = [server.url, server.url.replace(/\w+$/, "postgres")];
-  return `PGPASSWORD=${server.password} exec ${command.replaceAll(/postgres:\S+/g, () => urls.pop()!)}`;
 }

@@ -1,6 +1,7 @@
-/** Compiles every TypeScript block of the users' documentation, against the packed package and the real third-party types. */
+/** Compiles every TypeScript block of the users' documentation and every example, against the packed package and the real third-party types. */
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
@@ -12,9 +13,17 @@ import { blocksOf } from "./documented-code.ts";
 import { COMPILER_OPTIONS, type GuideModule, modulesOf, PAGES } from "./guide-modules.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
+type Source = Pick<GuideModule, "file" | "source">;
+
 const MODULES = PAGES.flatMap(modulesOf);
-/** Files outside the workspaces that need the same packages as the guides. */
-const PROGRAMS = ["examples/order-in-postgres.mts", "tests/orms/types.ts"];
+/** The paths of all files in `examples`, without those that Git ignores, such as installed packages and bundles. */
+const EXAMPLE_FILES = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "examples"], {
+  cwd: ROOT,
+  encoding: "utf8",
+}).split("\n");
+const EXAMPLES = EXAMPLE_FILES.filter((file) => file.endsWith(".ts")).map(read);
+/** Everything that is compiled. The test of the ORMs' types is here because it needs the same packages as the guides. */
+const SOURCES: readonly Source[] = [...MODULES, ...EXAMPLES, read("tests/orms/types.ts")];
 /**
  * The folders with the packages that the guides import. The ORMs come first, because they accept only pools whose types are
  * from their own copy of a driver.
@@ -31,14 +40,18 @@ const NOT_ERASABLE = "TS1294";
 /** Matches the error for an export whose inferred type another package keeps private. */
 const FOREIGN_TYPE = /TS2883.*node_modules\/(viem|socket\.io)\//;
 
-test("every block compiles strictly in the context of its page", async (t) => {
+test("every block compiles strictly in the context of its page, and so does every example", async (t) => {
   const installed = new InstalledPackage();
   t.after(() => installed.remove());
   await installed.install();
-  const programs = PROGRAMS.map((file) => ({ file, source: fs.readFileSync(path.join(ROOT, file), "utf8") }));
-  const files = [...MODULES, ...programs].map(({ file, source }) => installed.write(file, source));
+  const files = SOURCES.map(({ file, source }) => installed.write(file, source));
+  // An example with a package.json is compiled against its own dependencies, which the peer of the same name has installed.
+  for (const manifest of EXAMPLE_FILES.filter((file) => file.endsWith("/package.json"))) {
+    const folder = path.join(installed.directory, path.dirname(manifest));
+    fs.symlinkSync(peerFile(path.basename(folder), "node_modules"), path.join(folder, "node_modules"));
+  }
   installed.write("tsconfig.json", JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files }));
-  const imported = MODULES.flatMap(
+  const imported = SOURCES.flatMap(
     ({ source }) => source.match(/(?<=from "|import\(")(@[\w-]+\/)?\w[\w.-]*(?=["/])/g) ?? [],
   );
   for (const name of new Set(["node", ...imported])) {
@@ -47,10 +60,11 @@ test("every block compiles strictly in the context of its page", async (t) => {
   const { status, stdout } = await installed.shell(`node ${ROOT}/node_modules/typescript/bin/tsc --pretty false`);
   const errors = stdout.split(/^(?=\S)/m).flatMap((error) => {
     const [, file, line, text = ""] = /^(\S+)\((\d+),\d+\): (.*)/s.exec(error) ?? [];
+    const source = SOURCES.find((each) => each.file === file)?.source ?? "";
+    // NestJS needs the compiler for its decorators, so its classes may have parameter properties as well.
+    if (text.includes(NOT_ERASABLE) && /^\s*@\w+\(/m.test(source)) return [];
     const module = MODULES.find((each) => each.file === file);
     if (module === undefined) return error;
-    // NestJS needs the compiler for its decorators, so its classes may have parameter properties as well.
-    if (text.includes(NOT_ERASABLE) && /^\s*@\w+\(/m.test(module.source)) return [];
     // Only this test exports those values, to pass them on to the later blocks of their page.
     if (FOREIGN_TYPE.test(text)) return [];
     return `${module.page}:${module.block.line + Number(line) - 1}: ${text}`;
@@ -59,9 +73,13 @@ test("every block compiles strictly in the context of its page", async (t) => {
   assert.ok(status === 0 || stdout !== "", "the compiler has run");
 });
 
-test("no block gets past the compiler with any, a cast or a non-null assertion", () => {
+test("no block or example gets past the compiler with any, a cast or a non-null assertion", () => {
   assert.deepEqual(
     MODULES.filter(evades).map(({ page, block }) => `${page}:${block.line}`),
+    [],
+  );
+  assert.deepEqual(
+    EXAMPLES.filter(evades).map(({ file }) => file),
     [],
   );
 });
@@ -74,8 +92,12 @@ test("only configuration files are in JavaScript", () => {
       )
       .map(({ line }) => `${page}:${line}`);
   });
-  assert.deepEqual(scripts, []);
+  assert.deepEqual([...scripts, ...EXAMPLE_FILES.filter((file) => /\.[cm]?js$/.test(file))], []);
 });
+
+function read(file: string): Source {
+  return { file, source: fs.readFileSync(path.join(ROOT, file), "utf8") };
+}
 
 /** Links a package into the project from the first place that has it, if any does. */
 function link(installed: InstalledPackage, name: string): void {
@@ -86,7 +108,7 @@ function link(installed: InstalledPackage, name: string): void {
   fs.symlinkSync(source, target);
 }
 
-function evades({ file, source }: GuideModule): boolean {
+function evades({ file, source }: Source): boolean {
   let isFound = /@ts-(ignore|nocheck)/.test(source);
   new Visitor({
     TSAnyKeyword: () => (isFound = true),

@@ -23,7 +23,7 @@ before(async () => {
   for (const name of ["node_modules/express", "node_modules/express-rate-limit"]) {
     fs.symlinkSync(peerFile("rate-limit", name), path.join(installed.directory, name));
   }
-  for (const file of ["server.mjs", "mesh-store.mjs"]) {
+  for (const file of ["server.ts", "mesh-store.ts"]) {
     installed.write(file, fs.readFileSync(path.join(ROOT, "examples/rate-limit", file), "utf8"));
   }
 });
@@ -48,7 +48,7 @@ class Instances {
       LIMIT: `${LIMIT}`,
       WINDOW_MS: `${this.windowMs}`,
     };
-    const program = new Program(process.execPath, ["server.mjs"], variables, { cwd: installed.directory });
+    const program = new Program(process.execPath, ["server.ts"], variables, { cwd: installed.directory });
     this.running.set(number, program);
     await program.prints(/listening/);
   }

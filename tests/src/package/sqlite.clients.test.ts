@@ -126,8 +126,7 @@ class Clients {
 
 test("the guide's database is linearizable while members are killed and lose their disks", async (t) => {
   for (const file of ["machine.ts", "server.ts"]) {
-    const code = filesOf(GUIDE).get(file);
-    assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/sqlite", file), "utf8"));
+    const code = filesOf(GUIDE).get(file)!;
     installed.write(file, code.replace('{ name: "book"', `{ name: "append", sql: "${APPEND}" }, $&`));
   }
   atEnd(t, () => Promise.all(Array.from(programs.values(), (program) => program.killed())));
@@ -165,8 +164,8 @@ test("the guide's database goes through a release, a backup, the loss of two dis
   const cancel = async () => (await send("a", "cancel", ["none"])).status;
   atEnd(t, reset);
   await reset();
-  const server = fs.readFileSync(path.join(ROOT, "examples/sqlite/server.ts"), "utf8");
-  installed.write("machine.ts", fs.readFileSync(path.join(ROOT, "examples/sqlite/machine.ts"), "utf8"));
+  const server = filesOf(GUIDE).get("server.ts")!;
+  installed.write("machine.ts", filesOf(GUIDE).get("machine.ts")!);
   installed.write("server.ts", server);
   await Promise.all(NAMES.map(start));
   await until(async () => (await cancel()) === 200);

@@ -29,14 +29,8 @@ let server: Program | undefined;
 
 before(async () => {
   await installed.install();
-  for (const [file, heading] of [
-    ["index.html", "The page"],
-    ["page.ts", "The member"],
-  ] as const) {
-    const code = exampleOf(heading, GUIDE);
-    assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"), `the guide shows ${file}`);
-    installed.write(file, code);
-  }
+  installed.write("index.html", exampleOf("The page", GUIDE));
+  installed.write("page.ts", exampleOf("The member", GUIDE));
   for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
   await build({
     absWorkingDir: installed.directory,

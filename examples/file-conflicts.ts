@@ -1,21 +1,26 @@
 // Two devices synchronize a file. Version vectors show whether one copy may replace the other, or both were edited.
 //
 //     npm install quorate
-//     node file-conflicts.mjs
+//     node file-conflicts.ts
 
 import { VersionVector } from "quorate/clocks";
 
-const [laptop, phone] = ["laptop", "phone"].map((name) => {
-  return { name, text: "", version: VersionVector.empty };
-});
+interface Device {
+  name: string;
+  text: string;
+  version: VersionVector;
+}
 
-function edit(device, text) {
+const laptop: Device = { name: "laptop", text: "", version: VersionVector.empty };
+const phone: Device = { name: "phone", text: "", version: VersionVector.empty };
+
+function edit(device: Device, text: string) {
   device.text = text;
   device.version = device.version.increment(device.name);
 }
 
-function send(from, to) {
-  const message = JSON.parse(JSON.stringify(from)); // over any network
+function send(from: Device, to: Device) {
+  const message = { text: from.text, version: from.version.toJSON() }; // plain JSON, for any network
   const version = VersionVector.fromJSON(message.version);
   const order = version.compare(to.version);
   to.version = to.version.merge(version);

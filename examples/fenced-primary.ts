@@ -1,16 +1,18 @@
 // A storage server rejects the late write of a former primary, by checking the sequencer of Chubby's lock.
 //
 //     npm install quorate
-//     node fenced-primary.mjs
+//     node fenced-primary.ts
 
 import { Chubby } from "quorate/chubby";
 import { Cluster } from "quorate/testing";
 
 const cluster = await Cluster.start({ nodes: 3, services: ["chubby"] });
 const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
-const [a, b, storage] = [1, 2, 3].map(() => new Chubby({ endpoints }));
+const a = new Chubby({ endpoints });
+const b = new Chubby({ endpoints });
+const storage = new Chubby({ endpoints });
 
-async function write(text, sequencer) {
+async function write(text: string, sequencer: string) {
   console.log(`${text}: ${(await storage.check(sequencer)) ? "stored" : "rejected"}`);
 }
 

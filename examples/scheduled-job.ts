@@ -1,21 +1,21 @@
-// A job that runs once per period, although the service has three copies, one of them shuts down, and a node crashes.
+// A job that runs once per period, although the service has three instances, one of them shuts down, and a node crashes.
 //
 //     npm install quorate
-//     node scheduled-job.mjs
+//     node scheduled-job.ts
 
 import { Cluster } from "quorate/testing";
 
 const cluster = await Cluster.start({ nodes: 3 });
 const done = new AbortController();
-const periods = new Set();
+const periods = new Set<number>();
 
-async function copyOfTheService() {
+async function runInstance() {
   const q = cluster.connect(); // in production: connect("10.0.0.1:7502,…"), also to a real etcd
-  const sendReport = async ({ due }) => {
+  const sendReport = async ({ due }: { due: number }) => {
     console.log(periods.has(due) ? "a report was sent twice" : `report ${periods.add(due).size}`);
     if (periods.size === 2) {
-      console.log("this copy shuts down");
-      void q.close(); // as at SIGTERM: the next copy takes over after this run
+      console.log("this instance shuts down");
+      void q.close(); // as at SIGTERM: the next instance takes over after this run
     }
     if (periods.size === 4) {
       console.log("the leader of the cluster crashes");
@@ -26,13 +26,13 @@ async function copyOfTheService() {
   await q.every("reports", 250, sendReport, { signal: done.signal });
 }
 
-await Promise.all([copyOfTheService(), copyOfTheService(), copyOfTheService()]);
+await Promise.all([runInstance(), runInstance(), runInstance()]);
 await cluster.close();
 
 // Prints:
 // report 1
 // report 2
-// this copy shuts down
+// this instance shuts down
 // report 3
 // report 4
 // the leader of the cluster crashes

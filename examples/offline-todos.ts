@@ -1,7 +1,7 @@
 // A to-do list is edited on two devices while they are offline. Afterwards both have every edit, without a server.
 //
 //     npm install quorate
-//     node offline-todos.mjs
+//     node offline-todos.ts
 
 import { flag, list, lww, map, Replica } from "quorate/crdt";
 

@@ -1,26 +1,42 @@
 // The page: a list with search, the editor with the carets of the others, and the history of the note.
 
-import { HocuspocusProvider } from "@hocuspocus/provider";
-import { Editor } from "@tiptap/core";
+import { HocuspocusProvider, type onStatusParameters, WebSocketStatus } from "@hocuspocus/provider";
+import { Editor, type JSONContent } from "@tiptap/core";
 import { Collaboration } from "@tiptap/extension-collaboration";
 import { CollaborationCaret } from "@tiptap/extension-collaboration-caret";
 import { StarterKit } from "@tiptap/starter-kit";
 import { DocumentClient } from "quorate/documents";
+import type { Grant } from "quorate/node";
+
+import type { SearchResult } from "./search.ts";
 
 const COLORS = ["#b4235c", "#1d63c4", "#0b7a52", "#8a46c9", "#a85400"];
 const REFRESH_MS = 3000;
 
 const note = new URLSearchParams(location.search).get("note") ?? "welcome";
 const content = new DocumentClient({ endpoints: [location.origin], timeoutMs: 10_000 });
-const $ = (selector) => document.querySelector(selector);
+const dialog = find("dialog", HTMLDialogElement);
+const searchBox = find("#words", HTMLInputElement);
+const $ = (selector: string) => find(selector, HTMLElement);
 
-function element(tag, properties, ...children) {
+/** Returns an element of the page, and checks that it has the expected class. */
+function find<T extends Element>(selector: string, type: new () => T): T {
+  const found = document.querySelector(selector);
+  if (!(found instanceof type)) throw new Error(`the page has no ${type.name} at ${selector}`);
+  return found;
+}
+
+function element<Tag extends keyof HTMLElementTagNameMap>(
+  tag: Tag,
+  properties: Partial<HTMLElementTagNameMap[Tag]>,
+  ...children: (Node | string)[]
+) {
   const made = Object.assign(document.createElement(tag), properties);
   made.append(...children);
   return made;
 }
 
-async function call(method, path, body) {
+async function call<Reply>(method: string, path: string, body?: object): Promise<Reply> {
   const headers = { "Content-Type": "application/json" };
   const response = await fetch(path, { method, headers, ...(body && { body: JSON.stringify(body) }) });
   if (!response.ok) throw new Error(response.status === 401 ? "wrong name or password" : response.statusText);
@@ -28,22 +44,22 @@ async function call(method, path, body) {
 }
 
 /** A handler that shows its error. */
-function action(run) {
-  return (event) => {
+function action(run: () => Promise<void>) {
+  return (event: Event) => {
     event.preventDefault();
     $("#error").textContent = "";
-    run(event).catch((error) => ($("#error").textContent = `That has failed: ${error.message}`));
+    run().catch((error: Error) => ($("#error").textContent = `That has failed: ${error.message}`));
   };
 }
 
 /** Replaces the items of a list if they have changed, so that it keeps the focus otherwise. */
-function showList(list, items, itemOf) {
+function showList<Item>(list: HTMLElement, items: Item[], itemOf: (item: Item) => Node) {
   if (list.dataset.shown === JSON.stringify(items)) return;
   list.dataset.shown = JSON.stringify(items);
   list.replaceChildren(...items.map((item) => element("li", {}, itemOf(item))));
 }
 
-function openEditor({ user, access }) {
+function openEditor({ user, access }: Grant) {
   const provider = new HocuspocusProvider({
     url: `${location.origin.replace("http", "ws")}/documents`,
     name: note,
@@ -54,8 +70,8 @@ function openEditor({ user, access }) {
     const connected = provider.hasUnsyncedChanges ? "Saving…" : "Saved";
     $("#status").textContent = isConnected ? (access === "write" ? connected : "Read only") : "Offline";
   };
-  provider.on("unsyncedChanges", showStatus).on("status", ({ status }) => {
-    isConnected = status === "connected";
+  provider.on("unsyncedChanges", showStatus).on("status", ({ status }: onStatusParameters) => {
+    isConnected = status === WebSocketStatus.Connected;
     showStatus();
   });
   const color = COLORS[user.charCodeAt(0) % COLORS.length];
@@ -73,12 +89,12 @@ function openEditor({ user, access }) {
 }
 
 async function showNotes() {
-  const words = $("#words").value;
-  const found = await call("GET", `/api/notes?${new URLSearchParams({ words })}`);
-  if (words !== $("#words").value) return;
+  const words = searchBox.value;
+  const found = await call<SearchResult[]>("GET", `/api/notes?${new URLSearchParams({ words })}`);
+  if (words !== searchBox.value) return;
   showList($("#notes"), found, ({ note: name, title, excerpt }) => {
     const parts = excerpt.split(/[«»]/).map((part, at) => (at % 2 ? element("mark", {}, part) : part));
-    const link = { href: `?${new URLSearchParams({ note: name })}`, ariaCurrent: name === note };
+    const link = { href: `?${new URLSearchParams({ note: name })}`, ariaCurrent: String(name === note) };
     return element("a", link, element("b", {}, title || "Untitled"), element("small", {}, ...parts));
   });
 }
@@ -93,8 +109,9 @@ async function showHistory() {
   });
 }
 
-async function showVersion(version, title) {
-  const json = await content.json(note, { version });
+async function showVersion(version: number, title: string) {
+  const json = await content.json<{ default: JSONContent }>(note, { version });
+  if (json === undefined) throw new Error("this version no longer exists");
   const viewer = new Editor({
     element: $("#version"),
     editable: false,
@@ -102,7 +119,7 @@ async function showVersion(version, title) {
     content: json.default,
   });
   const restore = action(async () => {
-    $("dialog").close();
+    dialog.close();
     await call("POST", "/api/restore", { note, version });
   });
   $("dialog h2").textContent = title;
@@ -111,8 +128,8 @@ async function showVersion(version, title) {
     viewer.destroy();
     $("#restore").removeEventListener("click", restore);
   };
-  $("dialog").addEventListener("close", onClose, { once: true });
-  $("dialog").showModal();
+  dialog.addEventListener("close", onClose, { once: true });
+  dialog.showModal();
 }
 
 async function refresh() {
@@ -121,24 +138,26 @@ async function refresh() {
   setTimeout(() => void refresh(), REFRESH_MS);
 }
 
-const on = (selector, event, run) => $(selector).addEventListener(event, action(run));
-on("#login", "submit", async ({ target }) => {
-  await call("POST", "/login", Object.fromEntries(new FormData(target)));
+const on = (selector: string, event: string, run: () => Promise<void>) =>
+  $(selector).addEventListener(event, action(run));
+on("#login", "submit", async () => {
+  await call("POST", "/login", Object.fromEntries(new FormData(find("#login", HTMLFormElement))));
   location.reload();
 });
 on("#logout", "click", () => call("DELETE", "/api/login").then(() => location.reload()));
 on("#words", "input", showNotes);
-on("#keep", "submit", async ({ target }) => {
-  await call("POST", "/api/keep", { note, label: target.elements.label.value });
-  target.reset();
+on("#keep", "submit", async () => {
+  const label = find("#keep input", HTMLInputElement);
+  await call("POST", "/api/keep", { note, label: label.value });
+  label.value = "";
   await showHistory();
 });
 
-const grant = await call("GET", "/api/login").catch(() => undefined);
+const grant = await call<Grant>("GET", "/api/login").catch(() => undefined);
 document.body.className = grant?.access ?? "anonymous";
 if (grant) {
   $("#user").textContent = grant.user;
-  $("#new").href = `?note=${Math.random().toString(36).slice(2)}`;
+  find("#new", HTMLAnchorElement).href = `?note=${Math.random().toString(36).slice(2)}`;
   openEditor(grant);
   await refresh();
 }

@@ -1,27 +1,30 @@
 // A cart that two servers change at the same time. Neither write is lost: both stay until the application merges them.
 //
 //     npm install quorate
-//     node shopping-cart.mjs
+//     node shopping-cart.ts
 
 import { Mesh } from "quorate/mesh";
+
+/** How many of each item the customer wants. */
+type Cart = Record<string, number>;
 
 const web1 = await Mesh.join({ name: "web-1", listen: "127.0.0.1:0" });
 const web2 = await Mesh.join({ name: "web-2", listen: "127.0.0.1:0", seeds: [web1.address] });
 
-web1.register("cart/7").set({ pens: 3 }); // from the phone
-web2.register("cart/7").set({ pens: 1, ink: 2 }); // from the laptop, before the first write has arrived
+web1.register<Cart>("cart/7").set({ pens: 3 }); // from the phone
+web2.register<Cart>("cart/7").set({ pens: 1, ink: 2 }); // from the laptop, before the first write has arrived
 await Promise.all([web1.replicated(2), web2.replicated(2)]);
 
-const cart = web1.register("cart/7");
+const cart = web1.register<Cart>("cart/7");
 console.log("siblings:", ...cart.values);
 
-const merged = {};
-for (const [item, count] of cart.values.flatMap(Object.entries)) {
+const merged: Cart = {};
+for (const [item, count] of cart.values.flatMap((sibling) => Object.entries(sibling))) {
   merged[item] = Math.max(merged[item] ?? 0, count);
 }
 cart.set(merged); // replaces both siblings
 await web1.replicated(2);
-console.log("merged:", ...web2.register("cart/7").values);
+console.log("merged:", ...web2.register<Cart>("cart/7").values);
 
 await Promise.all([web1.close(), web2.close()]);
 

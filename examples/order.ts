@@ -1,8 +1,8 @@
 // An order is stored in one database and taken from the stock in another: both happen, or neither.
-// The databases are key spaces of the cluster. order-in-postgres.mts has the same with SQL.
+// The databases are key spaces of the cluster. docs/guides/transactions.md has a whole program with SQL databases.
 //
 //     npm install quorate
-//     node order.mjs
+//     node order.ts
 
 import { Cluster } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
@@ -12,7 +12,7 @@ const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
 // Of concurrent transactions that change the same key, only one commits. With `retry`, the others run again.
 const transactions = new Transactions({ endpoints, retry: true });
 
-async function order(customer) {
+async function order(customer: string) {
   await transactions.run(async (tx) => {
     await tx.keyspace("orders").put(customer, "lamp");
     const lamps = Number(await tx.keyspace("stock").get("lamp"));
@@ -22,8 +22,8 @@ async function order(customer) {
 }
 
 await transactions.run((tx) => tx.keyspace("stock").put("lamp", "2"));
-const results = await Promise.allSettled(["ada", "bob", "eve"].map(order));
-console.log(`refused: ${results.flatMap(({ reason }) => reason?.message ?? []).join()}`);
+const showRefusal = (error: Error) => console.log(`refused: ${error.message}`);
+await Promise.all(["ada", "bob", "eve"].map((customer) => order(customer).catch(showRefusal)));
 const summary = await transactions.run(async (tx) => {
   const orders = await tx.keyspace("orders").list("");
   return `orders: ${orders.size}, lamps left: ${Number(await tx.keyspace("stock").get("lamp"))}`;

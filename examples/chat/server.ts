@@ -7,6 +7,8 @@ import { Mesh } from "quorate/mesh";
 import { createAdapter } from "quorate/socket.io";
 import { Server } from "socket.io";
 
+import type { ClientEvents, ServerEvents } from "./events.ts";
+
 const { HOST, PORT = 3000, MESH_PORT = 7946, MESH_SEEDS, MESH_SECRET } = process.env;
 
 const mesh = await Mesh.join({
@@ -18,10 +20,12 @@ const mesh = await Mesh.join({
 });
 
 const page = readFileSync(new URL("index.html", import.meta.url));
-const http = createServer((_request, response) => {
-  response.setHeader("content-type", "text/html; charset=utf-8").end(page);
+const script = readFileSync(new URL("page.js", import.meta.url));
+const http = createServer((request, response) => {
+  if (request.url === "/page.js") response.setHeader("content-type", "text/javascript").end(script);
+  else response.setHeader("content-type", "text/html; charset=utf-8").end(page);
 });
-const io = new Server(http, { adapter: createAdapter(mesh) });
+const io = new Server<ClientEvents, ServerEvents>(http, { adapter: createAdapter(mesh) });
 
 io.on("connection", (socket) => {
   const user = String(socket.handshake.auth.user).slice(0, 40);
@@ -29,7 +33,8 @@ io.on("connection", (socket) => {
   void socket.join(room);
 
   // The adapter carries this broadcast to the room's users on the other instances.
-  socket.on("say", (text) => {
+  socket.on("say", (text: unknown) => {
+    // A client can send anything, whatever the types say.
     if (typeof text !== "string") return;
     mesh.counter(`lines/${room}`).increment();
     io.to(room).emit("said", { user, text: text.slice(0, 2000) });
@@ -46,7 +51,7 @@ io.on("connection", (socket) => {
 // Every instance sees each change of the presence, so it only has to tell its own users.
 mesh.on("change", ({ type, name }) => {
   if (type !== "presence" || !name.startsWith("room/")) return;
-  const users = mesh.presence(name).list.map(({ value }) => value);
+  const users = mesh.presence<string>(name).list.map(({ value }) => value);
   io.local.to(name).emit("users", users);
 });
 

@@ -1,7 +1,7 @@
 // A payment on a private chain of three validators: sent through one of them, and verified at another one after the first has crashed.
 //
 //     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
-//     node payment.mjs
+//     node payment.ts
 
 import { Cluster } from "quorate/testing";
 import { createWalletClient, formatEther, http, parseEther, publicActions } from "viem";
@@ -13,7 +13,7 @@ const cluster = await Cluster.start({ nodes: 3, services: ["ethereum"] });
 const account = mnemonicToAccount("test test test test test test test test test test test junk");
 const supplier = "0x000000000000000000000000000000000000cafe";
 
-function clientOf(node) {
+function clientOf(node: string) {
   const transport = http(`http://${cluster.address(node, "ethereum")}`);
   const options = { account, chain: hardhat, transport, pollingInterval: 200 };
   return createWalletClient(options).extend(publicActions);

@@ -1,16 +1,23 @@
 // A webhook learns that a server has joined or failed, from Serf agents that gossip with each other.
 //
 //     npm install quorate
-//     node failure-alerts.mjs
+//     node failure-alerts.ts
 
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import http from "node:http";
 import { createInterface } from "node:readline";
-import { json, text } from "node:stream/consumers";
+import { text } from "node:stream/consumers";
 
-async function alert(request, response) {
-  const { event, members } = await json(request);
+/** The part of an agent's webhook request that this program reads. */
+interface MemberEvent {
+  event: "member-join" | "member-failed";
+  members: { name: string; tags: Record<string, string> }[];
+}
+
+async function alert(request: http.IncomingMessage, response: http.ServerResponse) {
+  const { event, members }: MemberEvent = JSON.parse(await text(request));
   response.end();
   for (const { name, tags } of members.filter((member) => member.tags.role === "web")) {
     console.log(`${event}: ${name} (${tags.role})`);
@@ -20,9 +27,11 @@ async function alert(request, response) {
 
 const webhook = http.createServer((request, response) => void alert(request, response));
 await once(webhook.listen(0, "127.0.0.1"), "listening");
+const bound = webhook.address();
+assert.ok(bound !== null && typeof bound === "object");
 
 /** On a real server, this is `npx quorate agent -node NAME -join ADDRESS`. */
-async function startAgent(name, ...flags) {
+async function startAgent(name: string, ...flags: string[]) {
   const local = ["-bind", "127.0.0.1:0", "-rpc-addr", "127.0.0.1:0", "-profile", "local"];
   const agent = spawn("node_modules/.bin/quorate", ["agent", "-node", name, ...local, ...flags]);
   const log = text(agent.stderr);
@@ -33,7 +42,7 @@ async function startAgent(name, ...flags) {
   throw new Error(await log);
 }
 
-const handler = `member-join,member-failed=http://127.0.0.1:${webhook.address().port}`;
+const handler = `member-join,member-failed=http://127.0.0.1:${bound.port}`;
 const monitor = await startAgent("monitor", "-event-handler", handler);
 const [web] = await Promise.all([
   startAgent("web-1", "-tag", "role=web", "-join", monitor.address),

@@ -1,14 +1,15 @@
 // Two indexers add up the payments to a shop while the chain forks. The naive one counts a payment twice.
 //
 //     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
-//     node indexer.mjs
+//     node indexer.ts
 
 import { Cluster } from "quorate/testing";
-import { createWalletClient, http, publicActions, testActions } from "viem";
+import { createWalletClient, http, type PublicActions, publicActions, testActions } from "viem";
+import { mnemonicToAccount } from "viem/accounts";
 import { hardhat } from "viem/chains";
 
 /** Reads each block number once. It misses that a block was replaced. */
-function naiveIndexer(client) {
+function naiveIndexer(client: PublicActions) {
   let [next, total] = [0n, 0n];
   return async () => {
     const last = await client.getBlockNumber();
@@ -20,7 +21,7 @@ function naiveIndexer(client) {
 }
 
 /** Follows a filter, and takes back the logs that it reports as removed. */
-async function correctIndexer(client) {
+async function correctIndexer(client: PublicActions) {
   const filter = await client.createEventFilter();
   let total = 0n;
   return async () => {
@@ -37,11 +38,12 @@ const transport = http(`http://${cluster.address("n1", "ethereum")}`);
 const client = createWalletClient({ chain: hardhat, transport, cacheTime: 0 })
   .extend(publicActions)
   .extend(testActions({ mode: "hardhat" }));
-const [account] = await client.getAddresses();
+// The first of the accounts that Hardhat and Foundry also fund.
+const account = mnemonicToAccount("test test test test test test test test test test test junk");
 const [naive, correct] = [naiveIndexer(client), await correctIndexer(client)];
-const report = async (when) => console.log(`${when}: naive ${await naive()}, correct ${await correct()}`);
+const report = async (when: string) => console.log(`${when}: naive ${await naive()}, correct ${await correct()}`);
 // In place of a shop's contract, this code logs the value that it receives.
-const payment = { account, nonce: 0, data: "0x345f5260205fa0", value: 100n };
+const payment = { account, nonce: 0, data: "0x345f5260205fa0", value: 100n } as const;
 
 const beforePayment = await client.snapshot();
 await client.sendTransaction(payment);

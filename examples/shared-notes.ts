@@ -1,7 +1,7 @@
 // Two people edit the same notes through different nodes, one of them while her node is down. No edit is lost.
 //
-//     npm install quorate yjs ws
-//     node shared-notes.mjs
+//     npm install quorate yjs
+//     node shared-notes.ts
 
 import { setTimeout as pause } from "node:timers/promises";
 import { SharedDocument, yjsReplica } from "quorate/documents";
@@ -10,7 +10,7 @@ import * as Y from "yjs";
 
 const cluster = await Cluster.start({ nodes: 3, services: ["documents"] });
 
-function openNotes(node) {
+function openNotes(node: string) {
   const yjs = new Y.Doc();
   const endpoints = [`http://${cluster.address(node, "http")}`]; // with all nodes, it would fail over
   const shared = new SharedDocument({ endpoints, name: "notes", doc: yjsReplica(Y, yjs) });

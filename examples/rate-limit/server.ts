@@ -1,10 +1,10 @@
 // One instance of an Express API whose rate limit holds across all instances. README.md says how to start several.
 
-import express from "express";
+import express, { type Request } from "express";
 import { rateLimit } from "express-rate-limit";
 import { Mesh } from "quorate/mesh";
 
-import { MeshStore } from "./mesh-store.mjs";
+import { MeshStore } from "./mesh-store.ts";
 
 const { HOST = "127.0.0.1", PORT = "3000", MESH_PORT = "7946", SEEDS = "127.0.0.1:7946" } = process.env;
 const { LIMIT = "10", WINDOW_MS = "60000", MESH_SECRET } = process.env;
@@ -17,7 +17,7 @@ const mesh = await Mesh.join({
 });
 
 // This example trusts a header. A real application takes the user from its login, or limits by IP address.
-const userOf = (request) => request.get("x-user") ?? "anonymous";
+const userOf = (request: Request) => request.get("x-user") ?? "anonymous";
 const limiter = rateLimit({
   store: new MeshStore(mesh),
   limit: Number(LIMIT),

@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 
-import express from "express";
+import express, { type Response } from "express";
 import pg from "pg";
-import { Documents } from "quorate/node";
+import { Documents, type Grant } from "quorate/node";
 
-import { index, search } from "./search.mjs";
-import { addUser, logIn, logOut, userOf } from "./users.mjs";
+import { index, search } from "./search.ts";
+import { addUser, logIn, logOut, userOf } from "./users.ts";
 
 const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME, CLUSTER, CLUSTER_SECRET } = process.env;
 
@@ -41,21 +41,26 @@ app.post("/login", async ({ body }, response) => {
   response.status(id ? 200 : 401).json({});
 });
 
-app.use("/api", async ({ headers, method }, response, next) => {
+/** The routes below `/api` find the logged-in user in `response.locals`. */
+type ApiResponse = Response<unknown, { grant: Grant }>;
+
+app.use("/api", async ({ headers, method }, response: ApiResponse, next) => {
   const grant = await userOf(db, headers.cookie);
   if (!grant) return response.sendStatus(401);
   if (method === "POST" && grant.access !== "write") return response.sendStatus(403);
   response.locals.grant = grant;
   next();
 });
-app.get("/api/login", (_request, response) => response.json(response.locals.grant));
-app.delete("/api/login", async (_request, response) => {
+app.get("/api/login", (_request, response: ApiResponse) => response.json(response.locals.grant));
+app.delete("/api/login", async (_request, response: ApiResponse) => {
   await logOut(db, response.locals.grant.user);
   // Editors that are still open lose their access, on all nodes.
-  await documents.revoke(response.locals.grant.user);
+  await documents.revoke({ user: response.locals.grant.user });
   response.json({});
 });
-app.get("/api/notes", async ({ query }, response) => response.json(await search(db, query.words ?? "")));
+app.get("/api/notes", async ({ query }, response) => {
+  response.json(await search(db, typeof query.words === "string" ? query.words : ""));
+});
 app.post("/api/keep", async ({ body }, response) => {
   await documents.keep(body.note, body.label);
   response.json({});
@@ -67,7 +72,7 @@ app.post("/api/restore", async ({ body }, response) => {
 
 const server = createServer(app);
 documents.mount(server);
-server.listen(Number(PORT), HOST, () => console.log(`open http://${HOST}:${server.address().port}`));
+server.listen(Number(PORT), HOST, () => console.log(`open http://${HOST}:${PORT}`));
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.on(signal, () => void documents.close().then(() => process.exit()));
 }

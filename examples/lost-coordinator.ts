@@ -1,7 +1,7 @@
 // A coordinator crashes after both databases have prepared. Two-phase commit keeps their locks; the others release them.
 //
 //     npm install quorate
-//     node lost-coordinator.mjs
+//     node lost-coordinator.ts
 
 import { PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "quorate/commit";
 import { Simulation } from "quorate/lab";
@@ -15,7 +15,7 @@ const protocols = {
 };
 
 for (const [name, create] of Object.entries(protocols)) {
-  const locked = new Set();
+  const locked = new Set<string>();
   const cluster = new Simulation({
     seed: 1,
     nodes,
@@ -31,8 +31,8 @@ for (const [name, create] of Object.entries(protocols)) {
       }
     },
   });
-  cluster.request("shop", { type: "begin" }, ({ tx }) => {
-    cluster.request("shop", { type: "commit", tx, participants });
+  cluster.request("shop", { type: "begin" }, (answer) => {
+    if (answer.type === "begun") cluster.request("shop", { type: "commit", tx: answer.tx, participants });
   });
   while (locked.size < participants.length) cluster.step();
   cluster.crash("shop");
