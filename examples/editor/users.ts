@@ -18,7 +18,7 @@ export async function addUser(db: Pool, name: string, password: string, access: 
 /** Resolves to the id of a new login, or to undefined for a wrong name or password. */
 export async function logIn(db: Pool, name: string, password: string) {
   const users = await db.query<{ salt: Buffer; hash: Buffer }>("SELECT salt, hash FROM users WHERE name = $1", [name]);
-  const [user] = users.rows;
+  const user = users.rows.at(0);
   if (!user || !timingSafeEqual(user.hash, await hashOf(password, user.salt))) return undefined;
   const logins = await db.query<{ id: string }>("INSERT INTO logins (name) VALUES ($1) RETURNING id", [name]);
   return logins.rows[0]?.id;
@@ -33,5 +33,5 @@ export async function userOf(db: Pool, cookie = "") {
   const [, id] = /\blogin=([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})/.exec(cookie) ?? [];
   const sql = `SELECT name AS user, access FROM logins JOIN users USING (name)
     WHERE id = $1 AND expires > now()`;
-  return (await db.query<Grant>(sql, [id])).rows[0];
+  return (await db.query<Grant>(sql, [id])).rows.at(0);
 }

@@ -1,4 +1,4 @@
-import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
+import type { Options, Store } from "express-rate-limit";
 import type { Mesh } from "quorate/mesh";
 
 /**
@@ -24,13 +24,12 @@ export class MeshStore implements Store {
     this.windowMs = windowMs;
   }
 
-  get(key: string): ClientRateLimitInfo | undefined {
+  get(key: string) {
     const { value, expiresAt } = this.mesh.counter(this.prefix + key);
-    if (value === 0 || expiresAt === undefined) return undefined;
-    return { totalHits: value, resetTime: new Date(expiresAt) };
+    return value === 0 ? undefined : { totalHits: value, resetTime: new Date(expiresAt) };
   }
 
-  increment(key: string): ClientRateLimitInfo {
+  increment(key: string) {
     this.mesh.counter(this.prefix + key).increment(1, { ttlMs: this.windowMs });
     // The window may have ended between the increment and the read.
     return this.get(key) ?? { totalHits: 1, resetTime: new Date() };
