@@ -82,7 +82,7 @@ debian_packages=(
   patroni python3-etcd python3-etcd3 python3-etcd3gw
   mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server pgbouncer postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper
-  python3-eventlet python3-gevent python3-kazoo python3-mock python3-objgraph python3-pytest
+  python3-eventlet python3-gevent python3-kazoo python3-mock python3-objgraph python3-pytest python3-requests
 )
 
 fail() {

@@ -11,6 +11,7 @@ import { PgBoss } from "pg-boss";
 import { fromMysql2 } from "quorate/transactions";
 
 import { fail, FAILURE, ids, open, ORDERS_URL, rows, STOCK_URL } from "./databases.js";
+import { runGuide } from "./guide.js";
 import { application, DRIVERS } from "./orms.js";
 
 const app = await application(DRIVERS);
@@ -33,6 +34,16 @@ test("pg-boss enqueues if and only if the other database commits", OPTIONS, asyn
     );
   }
   assert.deepEqual(await ids("stock"), [1, 2]);
+});
+
+test("the guide's outbox sends the invoice when the order is in both databases", OPTIONS, async (t) => {
+  const boss = await new PgBoss(ORDERS_URL).start();
+  t.after(() => boss.stop());
+  const sent = Promise.withResolvers();
+  const sendInvoice = async () => sent.resolve([await ids("orders"), await ids("stock")]);
+  const scope = { boss, transactions: app.transactions, placeOrder: (tx) => app.both(tx, 1), sendInvoice };
+  await runGuide("Work that must happen", scope, "transactions-run");
+  assert.deepEqual(await sent.promise, [[1], [1]]);
 });
 
 test("graphile-worker enqueues if and only if the other database commits", OPTIONS, async () => {

@@ -7,10 +7,12 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { quorate } from "@quorate/testkit/node-process";
 import { parse } from "yaml";
 
 import { readDeployment } from "../node/deployment.ts";
+import { blocksOf } from "../package/documented-code.ts";
 import { CHART, helm, render } from "./helm.ts";
 import { dnsName, Kubelet } from "./kubelet.ts";
 import { find, type KubernetesObject, type PodSpec } from "./objects.ts";
@@ -35,6 +37,19 @@ test("the chart passes helm lint, and carries the version of the package", async
   const chart = parse(readDeployment("chart/Chart.yaml")) as Readonly<Record<string, string>>;
   const { stdout } = await quorate("--version");
   assert.ok(stdout.includes(chart["appVersion"]!), `appVersion must be ${stdout}`);
+});
+
+test("Helm accepts each block of values in the guide, and each changes the release", async (t) => {
+  const file = path.join(temporaryDirectory(t), "values.yaml");
+  // The secrets are left out, because Helm generates new ones each time.
+  const release = async (...flags: string[]) => (await render("", ...flags)).filter(({ kind }) => kind !== "Secret");
+  const usual = await release();
+  assert.deepEqual(await release(), usual);
+  for (const { language, code } of blocksOf("docs/operating/kubernetes.md")) {
+    if (language !== "yaml") continue;
+    fs.writeFileSync(file, code);
+    assert.notDeepEqual(await release(`--values=${file}`), usual, code);
+  }
 });
 
 test("values that would do harm or have no effect are refused", async () => {

@@ -9,10 +9,12 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { run } from "@quorate/testkit/programs";
 
 import { readDeployment } from "../node/deployment.ts";
+import { blockWith } from "../package/documented-code.ts";
 import { RULES } from "./rules.ts";
 
 interface Scenario {
@@ -115,6 +117,14 @@ for (const scenario of SCENARIOS) {
     assert.equal(ran.status, 0, ran.stdout + ran.stderr);
   });
 }
+
+test("promtool accepts the guide's job, with its lines for TLS", async (t) => {
+  const [job, tls] = ["scrape_configs", "tls_config"].map((text) => blockWith(text, "docs/operating/monitoring.md"));
+  const file = path.join(temporaryDirectory(t), "prometheus.yaml");
+  fs.writeFileSync(file, job + tls!.replaceAll(/^/gm, "    "));
+  const ran = await run(peerFile("prometheus", "usr/bin/promtool"), ["check", "config", "--syntax-only", file]);
+  assert.equal(ran.status, 0, ran.stdout + ran.stderr);
+});
 
 test("the runbook has an entry for each alert, and no others", () => {
   const runbook = readDeployment("../docs/operating/monitoring.md");

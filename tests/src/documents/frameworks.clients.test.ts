@@ -19,17 +19,17 @@ import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 
-import { codeOf } from "../package/documented-code.ts";
+import { codeOf, filesOf } from "../package/documented-code.ts";
 import { TYPESCRIPT_OPTIONS } from "../package/installed-package.ts";
 
-/** The module from which the examples import `documents`. It admits only the token "secret". */
-const DOCUMENTS = `
-import { Documents } from ${JSON.stringify(import.meta.resolve("quorate/node"))};
-export const documents = await Documents.start({
-  dataDir: new URL("data", import.meta.url).pathname,
-  authenticate: ({ token }) => (token === "secret" ? { user: "ann", access: "write" } : undefined),
-});
-`;
+/** The guide's module from which the examples import `documents`, with a hook that admits only the token "secret". */
+const DOCUMENTS = filesOf("docs/guides/documents-server.md")
+  .get("documents.ts")!
+  .replace("quorate/node", import.meta.resolve("quorate/node"))
+  .replace(
+    '"data"',
+    '$&, authenticate: ({ token }) => (token === "secret" ? { user: "ann", access: "write" } : undefined)',
+  );
 
 const examples = codeOf("docs/guides/documents-server.md").filter((code) => /^\/\/ [\w-]+\.ts\n.*"\/chat"/s.test(code));
 
@@ -44,9 +44,12 @@ async function start(t: TestContext, code: string): Promise<string> {
     .replace("listen(3000)", `listen(3000, "${host}")`)
     .replace("port: 3000", `port: 3000, host: "${host}"`);
   fs.writeFileSync(path.join(directory, "server.ts"), `${local}\nconsole.log("listens");`);
-  const program = new Program(process.execPath, [path.join(directory, "server.ts")], {
-    NODE_OPTIONS: TYPESCRIPT_OPTIONS,
-  });
+  const program = new Program(
+    process.execPath,
+    ["server.ts"],
+    { NODE_OPTIONS: TYPESCRIPT_OPTIONS },
+    { cwd: directory },
+  );
   t.after(async () => {
     await program.killed();
     fs.rmSync(directory, { recursive: true });

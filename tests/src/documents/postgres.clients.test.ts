@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
-import { runInThisContext } from "node:vm";
 
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
@@ -16,6 +15,7 @@ import { schemaStatements } from "quorate/schema";
 import * as Y from "yjs";
 
 import { blocksOf } from "../package/documented-code.ts";
+import { runBlock } from "../package/run-block.ts";
 import { startInstance } from "./instance.fixture.ts";
 import { testOneLog } from "./one-log.fixture.ts";
 
@@ -70,11 +70,6 @@ function guide(page: string, heading: string): readonly string[] {
   return blocks.filter((each) => each.heading === heading && each.language !== "given").map(({ code }) => code);
 }
 
-/** Runs a guide's code with the given variables. */
-function run(code: string, variables: object): Promise<void> {
-  return runInThisContext(`async ({ ${Object.keys(variables).join()} }) => { ${code} }`)(variables);
-}
-
 /** Creates a database with the guide's table, in which the document "notes" has the text "legacy". */
 async function legacyDatabase(t: TestContext) {
   const [made, doc] = [await newDatabase(), new Y.Doc()];
@@ -93,7 +88,7 @@ test("the guide's own hooks export existing and new rows, so that an empty log i
   // The guide shows each hook in a call of its own. Collect both, to start one instance with them.
   const shown: Hooks = {};
   for (const code of [guide("hooks", "Give a document its first content")[0]!, saving!])
-    await run(code, { pool, Documents: { start: (options: Hooks) => Object.assign(shown, options) } });
+    await runBlock(code, { pool, Documents: { start: (options: Hooks) => Object.assign(shown, options) } });
   const options = { ...shown, dataDir: undefined, database };
   const { content, documents } = await startInstance(t, options);
   assert.equal(await content.text("notes"), "legacy");
@@ -126,7 +121,7 @@ test("the guide's change hook, added later, empties the row of a deleted documen
         exported.add(change.document);
       },
     });
-  await run(saving!, { pool, Documents: { start } });
+  await runBlock(saving!, { pool, Documents: { start } });
   await until(() => exported.size === 3);
   const { rows } = await pool.query(
     "SELECT name, encode(data, 'escape') ~ 'secret|legacy' AS filled FROM pages ORDER BY name",
@@ -146,7 +141,7 @@ test("the guide's deletion in a script leaves no row, even if the row went first
   await sql("DELETE FROM documents WHERE name = 'cascaded'");
   await documents.delete("cascaded");
   for (const name of ["notes", "untouched"])
-    await run(guide("database", "Delete a document")[0]!.replaceAll("notes", name), { documents, pool });
+    await runBlock(guide("database", "Delete a document")[0]!.replaceAll("notes", name), { documents, pool });
   assert.deepEqual([await app.documents.undelivered(), await sql("SELECT name FROM documents")], [[], undefined]);
 });
 

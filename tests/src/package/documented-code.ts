@@ -75,6 +75,13 @@ export function exampleOf(heading: string, page: string = "README.md"): string {
   return block?.code ?? assert.fail(`${page} has no example "${heading}"`);
 }
 
+/** Returns the code of the only block of a page that contains a text. */
+export function blockWith(text: string, page: string): string {
+  const blocks = blocksOf(page).filter(({ language, code }) => language !== "given" && code.includes(text));
+  assert.equal(blocks.length, 1, `blocks of ${page} that contain "${text}"`);
+  return blocks[0]!.code;
+}
+
 /** Returns the whole files that a page shows, keyed by their paths. */
 export function filesOf(page: string): ReadonlyMap<string, string> {
   return new Map(

@@ -12,6 +12,7 @@ import { parseSync, Visitor } from "oxc-parser";
 import { blocksOf } from "./documented-code.ts";
 import { COMPILER_OPTIONS, type GuideModule, modulesOf, PAGES } from "./guide-modules.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
+import { linkImports } from "./run-block.ts";
 
 type Source = Pick<GuideModule, "file" | "source">;
 
@@ -24,17 +25,6 @@ const EXAMPLE_FILES = execFileSync("git", ["ls-files", "--cached", "--others", "
 const EXAMPLES = EXAMPLE_FILES.filter((file) => file.endsWith(".ts")).map(read);
 /** Everything that is compiled. The test of the ORMs' types is here because it needs the same packages as the guides. */
 const SOURCES: readonly Source[] = [...MODULES, ...EXAMPLES, read("tests/orms/types.ts")];
-/**
- * The folders with the packages that the guides import. The ORMs come first, because they accept only pools whose types are
- * from their own copy of a driver.
- */
-const PLACES = [
-  peerFile("orms", "node_modules"),
-  path.join(ROOT, "node_modules"),
-  ...["guide-types", "nestjs", "frameworks", "hocuspocus", "libraries", "opentelemetry", "subsquid", "tools"].map(
-    (peer) => peerFile(peer, "node_modules"),
-  ),
-];
 /** The code of TypeScript's error for syntax that Node cannot strip. */
 const NOT_ERASABLE = "TS1294";
 /** Matches the error for an export whose inferred type another package keeps private. */
@@ -47,16 +37,13 @@ test("every block compiles strictly in the context of its page, and so does ever
   const files = SOURCES.map(({ file, source }) => installed.write(file, source));
   // An example with a package.json is compiled against its own dependencies, which the peer of the same name has installed.
   for (const manifest of EXAMPLE_FILES.filter((file) => file.endsWith("/package.json"))) {
+    // The NestJS shop shares the guides' packages, because the types of two copies of TypeORM do not match.
+    if (manifest.includes("nestjs")) continue;
     const folder = path.join(installed.directory, path.dirname(manifest));
     fs.symlinkSync(peerFile(path.basename(folder), "node_modules"), path.join(folder, "node_modules"));
   }
   installed.write("tsconfig.json", JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files }));
-  const imported = SOURCES.flatMap(
-    ({ source }) => source.match(/(?<=from "|import\(")(@[\w-]+\/)?\w[\w.-]*(?=["/])/g) ?? [],
-  );
-  for (const name of new Set(["node", ...imported])) {
-    for (const each of [name, `@types/${name}`]) link(installed, each);
-  }
+  linkImports(installed.directory, SOURCES.map(({ source }) => source).join("\n"));
   const { status, stdout } = await installed.shell(`node ${ROOT}/node_modules/typescript/bin/tsc --pretty false`);
   const errors = stdout.split(/^(?=\S)/m).flatMap((error) => {
     const [, file, line, text = ""] = /^(\S+)\((\d+),\d+\): (.*)/s.exec(error) ?? [];
@@ -97,15 +84,6 @@ test("only configuration files are in JavaScript", () => {
 
 function read(file: string): Source {
   return { file, source: fs.readFileSync(path.join(ROOT, file), "utf8") };
-}
-
-/** Links a package into the project from the first place that has it, if any does. */
-function link(installed: InstalledPackage, name: string): void {
-  const source = PLACES.map((place) => path.join(place, name)).find((each) => fs.existsSync(each));
-  const target = path.join(installed.directory, "node_modules", name);
-  if (source === undefined || fs.existsSync(target)) return;
-  fs.mkdirSync(path.dirname(target), { recursive: true });
-  fs.symlinkSync(source, target);
 }
 
 function evades({ file, source }: Source): boolean {

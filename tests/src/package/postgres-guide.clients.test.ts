@@ -6,13 +6,16 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { connect } from "quorate";
+import pg from "pg";
+import { connect, type Quorate } from "quorate";
 import { schemaStatements } from "quorate/schema";
 import { Cluster } from "quorate/testing";
 
-import { blocksOf, exampleOf, filesOf } from "./documented-code.ts";
-import { InstalledPackage, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { blocksOf, blockWith, exampleOf, filesOf } from "./documented-code.ts";
+import { COMMAND_MS, InstalledPackage, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { runBlock } from "./run-block.ts";
 
 const GUIDE = "docs/guides/postgres.md";
 const LOCK_GUIDE = "docs/guides/distributed-lock.md";
@@ -34,14 +37,84 @@ const node = (file: string, url: string, endpoints = url): string =>
 for (const library of ["pg", "drizzle", "prisma"]) {
   test(`a transaction of ${library} commits only while its lock is held`, async () => {
     const [url, file] = [await server.addDatabase(library), `with-${library}.ts`];
-    await server.sql("SET ROLE app; CREATE TABLE items (id int PRIMARY KEY, at timestamp)", library);
+    await server.sql(
+      "SET ROLE app; CREATE TABLE items (id int PRIMARY KEY, at timestamp); INSERT INTO items VALUES (100)",
+      library,
+    );
     installed.write("lost.ts", filesOf(GUIDE).get(file)!.replace("(lock) => {", "$& await q.breakLock(lock.name);"));
     assert.match((await installed.shell(node("lost.ts", url))).stderr, /QR001/);
-    assert.equal(await server.sql("SELECT count(*) FROM items", library), "0");
-    await installed.succeeds(node(file, url));
     assert.equal(await server.sql("SELECT count(*) FROM items", library), "1");
+    await installed.succeeds(node(file, url));
+    assert.equal(await server.sql("SELECT count(*) FROM items", library), "2");
   });
 }
+
+for (const [library, send] of [
+  ["pg", "db.query"],
+  ["drizzle", "tx.execute"],
+  ["prisma", "tx.$executeRawUnsafe"],
+] as const) {
+  test(`the guide's timeout ends a stalled transaction of ${library}, and the holder's process survives`, async (t) => {
+    const name = `stalled_${library}`;
+    const url = await server.addDatabase(name);
+    await server.sql("SET ROLE app; CREATE TABLE items (id int PRIMARY KEY, at timestamp)", name);
+    const limit = JSON.stringify(blockWith("SET LOCAL", GUIDE).replace("30s", "100ms"));
+    // After its call of `fence`, the holder stalls until the test closes its input. The shortened timeout is set only
+    // then, so that it cannot strike earlier on a busy machine.
+    const stall = 'console.log("fenced"); for await (const _ of process.stdin);';
+    const code = filesOf(GUIDE)
+      .get(`with-${library}.ts`)!
+      .replace(/^.*\.fence\(.*/m, (fence) => `${fence} await ${send}(${limit}); ${stall}`)
+      .replace(/^await q\.lock.*^\}\)/ms, '$&.catch(() => console.log("rejected"))');
+    const holder = installed.start(node(installed.write("stalled.ts", code), url));
+    t.after(() => holder.killed());
+    await holder.prints(/fenced/, COMMAND_MS);
+    await using q = connect(url, { timeoutMs: COMMAND_MS });
+    await q.breakLock("import");
+    await q.lock("import", () => {});
+    const { status, stdout, stderr } = await holder.complete("", COMMAND_MS);
+    assert.deepEqual([status, stdout], [0, "fenced\nrejected\n"], stderr);
+    assert.equal(await server.sql("SELECT count(*) FROM items", name), "0");
+  });
+}
+
+test("the client's connections take the role that the pool's onConnect sets", async () => {
+  const admin = JSON.stringify((await server.addDatabase("roles")).replace("app:", "bank:"));
+  const code =
+    blockWith("onConnect", GUIDE).replace("process.env.DATABASE_URL", admin) + exampleOf("Pass your pool", GUIDE);
+  const { q, pool } = await runBlock<{ q: Quorate; pool: pg.Pool }>(code, { pg, connect });
+  await q.put("a", "1");
+  await Promise.all([q.close(), pool.end()]);
+  assert.equal(
+    await server.sql("SELECT tableowner FROM pg_tables WHERE schemaname = 'quorate_client'", "roles"),
+    "app",
+  );
+});
+
+test("PgBouncer accepts the guide's settings, and its second pool leads to the same keys", async (t) => {
+  const url = await server.addDatabase("pooled");
+  await using direct = connect(url);
+  await direct.put("a", "1");
+  const pooler = new PgBouncer(server);
+  t.after(() => pooler.remove());
+  // PgBouncer forgets its settings at a second `[pgbouncer]`, so the guide's lines continue the test kit's section.
+  const settings = exampleOf("Go through PgBouncer", GUIDE).split("[pgbouncer]").toReversed().join("");
+  await pooler.start(20, [settings.replaceAll("db1", new URL(url).hostname).replaceAll("shop", "pooled")]);
+  await using q = connect(`${url.replace(new URL(url).host, new URL(pooler.url).host)}_locks`);
+  assert.equal(await q.lock("import", () => q.get("a")), "1");
+});
+
+test("the reference's commands restore a dump beside a running client", async () => {
+  const url = await server.addDatabase("dumped");
+  await using q = connect(url);
+  const login = `set -e; export PGHOST=${new URL(url).hostname} PGUSER=bank PGPASSWORD=${server.password}`;
+  await q.put("a", "in the dump");
+  await installed.succeeds(`${login}; pg_dump --format=custom --file=dumped.dump dumped`);
+  await q.put("a", "later");
+  const commands = exampleOf("Restoring a dump", "docs/reference/postgres.md").replaceAll("shop", "dumped");
+  await installed.succeeds(`${login}; ${commands}`);
+  assert.equal(await q.lock("import", () => q.get("a")), "in the dump");
+});
 
 test("the tables can be printed, applied or created in a migration, for a role that may create nothing", async () => {
   const url = await server.addDatabase("shop");
@@ -51,8 +124,10 @@ test("the tables can be printed, applied or created in a migration, for a role t
     () => installed.succeeds(`${command} --apply`),
     async () => server.sql(await installed.succeeds(command), "shop"),
     async () => {
-      const migration = schemaStatements("client", url, { grant: "app" }).join(";\n");
-      await Promise.all(Array.from({ length: 6 }, () => server.sql(migration, "shop")));
+      const pool = new pg.Pool({ connectionString: url.replace("app:", "bank:") });
+      const migrate = () => runBlock(blockWith("schemaStatements", GUIDE), { pool });
+      await Promise.all(Array.from({ length: 6 }, migrate));
+      await pool.end();
     },
   ]) {
     assert.match((await installed.shell(node("hello.ts", url))).stderr, /quorate schema client/);
