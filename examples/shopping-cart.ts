@@ -16,7 +16,8 @@ web2.register<Cart>("cart/7").set({ pens: 1, ink: 2 }); // from the laptop, befo
 await Promise.all([web1.replicated(2), web2.replicated(2)]);
 
 const cart = web1.register<Cart>("cart/7");
-console.log("siblings:", ...cart.values);
+// Either of two concurrent writes may come first, so the siblings are sorted for printing.
+console.log("siblings:", ...cart.values.toSorted((a, b) => Object.keys(a).length - Object.keys(b).length));
 
 const merged: Cart = {};
 for (const [item, count] of cart.values.flatMap((sibling) => Object.entries(sibling))) {
