@@ -28,7 +28,7 @@ const SOURCES: readonly Source[] = [...MODULES, ...EXAMPLES, read("tests/orms/ty
 /** The code of TypeScript's error for syntax that Node cannot strip. */
 const NOT_ERASABLE = "TS1294";
 /** Matches the error for an export whose inferred type another package keeps private. */
-const FOREIGN_TYPE = /TS2883.*node_modules\/(viem|socket\.io)\//;
+const FOREIGN_TYPE = /TS2883.*node_modules\/(abstract-level|viem|socket\.io)\//;
 
 test("every block compiles strictly in the context of its page, and so does every example", async (t) => {
   const installed = new InstalledPackage();
