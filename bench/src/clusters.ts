@@ -9,6 +9,8 @@ import { EtcdCluster } from "@quorate/testkit/peers/etcd";
 import { hasPeer } from "@quorate/testkit/peers/installed";
 import type { Servers } from "@quorate/testkit/servers";
 
+import { OURS } from "./samples.ts";
+
 /** The address of all clusters of this benchmark. */
 export const HOST: string = ownAddress();
 
@@ -51,7 +53,7 @@ export function launchNodes(options: ClusterOptions): Nodes {
 /** @param checkout - Another checkout of this repository whose `quorate` command runs instead of ours. */
 export function startQuorate(options: ClusterOptions = {}, checkout?: string): Cluster {
   const nodes = launchNodes({ ...options, ...(checkout !== undefined && { program: commandIn(checkout) }) });
-  return clusterOf(nodes, options.engine ?? checkout ?? "quorate");
+  return clusterOf(nodes, options.engine ?? (checkout === undefined ? OURS : "beside"));
 }
 
 /** Wraps freshly launched nodes in the benchmarks' `Cluster` interface. */
@@ -125,6 +127,18 @@ export function cpuSeconds(pids: readonly number[]): number {
     ticks += Number(fields[11]) + Number(fields[12]);
   }
   return ticks / 100;
+}
+
+/** CPU time in seconds of a server that forks, as PostgreSQL does. It includes the children that have ended. */
+export function cpuSecondsWithChildren(pid: number): number {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
+  try {
+    return cpuSeconds([pid, ...children]) + (Number(fields[13]) + Number(fields[14])) / 100;
+  } catch {
+    // A child has just ended, so its time has moved to the parent's count.
+    return cpuSecondsWithChildren(pid);
+  }
 }
 
 /** Resident memory (RSS) of each process. */

@@ -6,7 +6,7 @@
  * 90 bytes of JSON that set a key in a map.
  *
  * The first run builds hashicorp/raft from Debian's packages. `QUORATE_BENCH_SCALE` (1) multiplies the number of
- * commands, and `--quick` runs a tenth of them.
+ * commands, and `--quick` leaves out `open` with TLS and the load with 1,024 callers.
  */
 
 import fs from "node:fs";
@@ -19,7 +19,7 @@ import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { report } from "../report.ts";
+import { counted, OURS, Samples, setting } from "../samples.ts";
 
 interface Status {
   readonly isLeader: boolean;
@@ -28,17 +28,19 @@ interface Status {
 }
 
 const NAMES = ["a", "b", "c"];
-const SCALE = process.argv.includes("--quick") ? 0.1 : Number(process.env["QUORATE_BENCH_SCALE"] ?? 1);
+const IS_QUICK = process.argv.includes("--quick");
+const ROUNDS = setting("ROUNDS", 3);
+const SCALE = setting("SCALE", 1);
 /**
  * `warmUp` commands run before each load is measured. V8 compiles a function only after it has run often, and most of ours run
  * once for each batch. So a lone caller needs thousands of commands of its own to warm them up.
  */
 const LOADS = [
-  { callers: 1, warmUp: 0, commands: 1000 },
-  { callers: 1024, warmUp: 50_000, commands: 100_000 },
-  { callers: 64, warmUp: 20_000, commands: 40_000 },
-  { callers: 1, warmUp: 20_000, commands: 4000 },
+  ...(IS_QUICK ? [] : [{ callers: 1024, warmUp: 50_000, commands: 100_000 }]),
+  { callers: 64, warmUp: 20_000, commands: 20_000 },
+  { callers: 1, warmUp: 15_000, commands: 1500 },
 ];
+const FIRST_COMMANDS = 1000 * SCALE;
 const LOAD_MS = 300_000;
 
 async function ask(member: Program, line: string): Promise<Status> {
@@ -59,44 +61,55 @@ async function run(members: readonly Program[], callers: number, commands: numbe
   return { cpuUs: cpuUs / commands, rate: commands / seconds };
 }
 
-async function measure([program, ...first]: readonly string[], last: readonly string[] = []) {
-  const [directory, host] = [fs.mkdtempSync(path.join(os.tmpdir(), "quorate-")), ownAddress()];
-  const addresses = JSON.stringify(Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`])));
-  const members = NAMES.map(
-    (name) => new Program(program!, [...first, name, path.join(directory, name), addresses, ...last]),
-  );
+/** Starts a new cluster of each system, and passes their members to `use`. */
+async function withClusters(use: (clusters: ReadonlyMap<string, readonly Program[]>) => Promise<void>): Promise<void> {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
+  const start = ([program, ...first]: readonly string[], ...last: readonly string[]): readonly Program[] => {
+    const host = ownAddress();
+    const addresses = JSON.stringify(Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`])));
+    return NAMES.map(
+      (name) => new Program(program!, [...first, name, path.join(directory, host + name), addresses, ...last]),
+    );
+  };
+  const ours = [process.execPath, fileURLToPath(new URL("open-member.js", import.meta.url))];
+  const clusters = new Map([
+    [OURS, start(ours)],
+    ["hashicorp/raft", start([peerFile("hashicorp-raft", "member")])],
+  ]);
+  if (!IS_QUICK) clusters.set("Quorate with TLS", start(ours, "a secret for the benchmark"));
+  const members = [...clusters.values()].flat();
   try {
     await Promise.all(members.map((member) => member.prints(/ready\n/)));
-    const results = [];
-    for (const { callers, warmUp, commands } of LOADS) {
-      if (warmUp > 0) await run(members, callers, warmUp * SCALE);
-      results.push(await run(members, callers, commands * SCALE));
-    }
-    return results;
+    await use(clusters);
   } finally {
     await Promise.all(members.map((member) => member.killed()));
     fs.rmSync(directory, { recursive: true });
   }
 }
 
+const samples = new Samples();
+
+function record(system: string, who: string, { cpuUs, rate }: { cpuUs: number; rate: number }): void {
+  samples.add(system, `CPU time per command, ${who}`, cpuUs, "µs");
+  samples.addDetail(system, `commands, ${who}`, rate, "/s");
+}
+
 installPeer("hashicorp-raft");
-const ours = [process.execPath, fileURLToPath(new URL("open-member.js", import.meta.url))];
-const theirs = await measure([peerFile("hashicorp-raft", "member")]);
-const systems = {
-  "hashicorp/raft": theirs,
-  open: await measure(ours),
-  "open with TLS": await measure(ours, ["a secret for the benchmark"]),
-};
-report(
-  "open beside hashicorp/raft",
-  LOADS.flatMap(({ callers, warmUp }, i) =>
-    Object.entries(systems).map(([system, results]) => ({
-      system,
-      callers,
-      state: warmUp > 0 ? "warm" : "cold",
-      "commands/s": Math.round(results[i]!.rate),
-      "CPU µs per command": results[i]!.cpuUs.toFixed(1),
-      "multiple of hashicorp/raft": (results[i]!.cpuUs / theirs[i]!.cpuUs).toFixed(2),
-    })),
-  ),
-);
+await withClusters(async (clusters) => {
+  for (const { callers, warmUp, commands } of LOADS) {
+    for (const members of clusters.values()) await run(members, callers, warmUp * SCALE);
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const [system, members] of clusters) {
+        record(system, counted(callers, "caller"), await run(members, callers, commands * SCALE));
+      }
+    }
+  }
+});
+for (let round = 0; round < ROUNDS; round++) {
+  await withClusters(async (clusters) => {
+    for (const [system, members] of clusters) {
+      record(system, `one caller, first ${counted(FIRST_COMMANDS, "command")}`, await run(members, 1, FIRST_COMMANDS));
+    }
+  });
+}
+samples.print("open beside hashicorp/raft");

@@ -14,10 +14,11 @@ import { CHROMIUM } from "@quorate/testkit/peers/installed";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
 
+import type { Unit } from "../figures.ts";
 import { install, ROOT } from "../package/installed.ts";
-import { percentile, report, type Row } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 
-const ROUNDS = 3;
+const ROUNDS = setting("ROUNDS", 3);
 
 /** Each library defines `open`. An edit resolves when its transaction has ended. */
 const QUORATE = `
@@ -65,13 +66,13 @@ const WORK = `
   window.measure = async () => {
     const first = await open();
     await first.push(Array.from({ length: 2000 }, (_, i) => "item " + i));
-    const results = { "bytes: a title changed": await bytesOf(() => first.set(1000, "changed")) };
-    results["bytes: an item added"] = await bytesOf(() => first.push(["new"]));
+    const changed = await bytesOf(() => first.set(1000, "changed"));
+    const added = await bytesOf(() => first.push(["new"]));
     const second = await open();
     await first.close();
-    results["bytes: another actor's title changed"] = await bytesOf(() => second.set(1001, "changed"));
+    const foreign = await bytesOf(() => second.set(1001, "changed"));
     const delays = [];
-    results["bytes: mean of 2,000 titles, with compaction"] = await bytesOf(async () => {
+    const mean = await bytesOf(async () => {
       for (let i = 1; i <= 2000; i++) {
         const started = performance.now();
         await second.set((i * 7919) % 2000, "changed");
@@ -80,15 +81,20 @@ const WORK = `
         if (i % 500 === 0) await new Promise((done) => setTimeout(done, 1500));
       }
     }) / 2000;
-    results["ms until an edit is saved"] = delays.sort((a, b) => a - b)[1000];
     await second.close();
     const started = performance.now();
     await open();
-    results["ms to open the list"] = performance.now() - started;
-    return results;
+    return [
+      ["time to open a list of 2,000 items", performance.now() - started, "ms"],
+      ["time until an edit is saved", delays.sort((a, b) => a - b)[1000], "ms"],
+      ["stored for a changed title", changed, "bytes"],
+      ["stored for a new item", added, "bytes"],
+      ["stored for a change to another user's title", foreign, "bytes"],
+      ["stored per edit over 2,000 edits, with compaction", mean, "bytes"],
+    ];
   };`;
 
-type Results = Readonly<Record<string, number>>;
+type Results = readonly (readonly [what: string, value: number, unit: Unit])[];
 
 async function measure(library: string, resolveDir: string): Promise<Results> {
   const { outputFiles } = await build({ stdin: { contents: library + WORK, resolveDir }, bundle: true, write: false });
@@ -106,28 +112,15 @@ async function measure(library: string, resolveDir: string): Promise<Results> {
   }
 }
 
-function median(values: readonly number[]): number {
-  return Number(percentile(Float64Array.from(values), 0.5).toFixed(2));
-}
-
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-browser-storage-"));
 try {
   install(ROOT, directory);
-  const rounds: { readonly ours: Results; readonly theirs: Results }[] = [];
-  while (rounds.length < ROUNDS) {
-    rounds.push({ ours: await measure(QUORATE, directory), theirs: await measure(YJS, import.meta.dirname) });
+  const samples = new Samples();
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const result of await measure(QUORATE, directory)) samples.add(OURS, ...result);
+    for (const result of await measure(YJS, import.meta.dirname)) samples.add("y-indexeddb", ...result);
   }
-  const rows = Object.keys(rounds[0]!.ours).map((work): Row => {
-    const ratios = rounds.map(({ ours, theirs }) => ours[work]! / theirs[work]!);
-    return {
-      work,
-      Quorate: median(rounds.map(({ ours }) => ours[work]!)),
-      "y-indexeddb": median(rounds.map(({ theirs }) => theirs[work]!)),
-      ratio: median(ratios),
-      range: `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
-    };
-  });
-  report(`Storing a list of 2,000 items in Chromium; medians of ${ROUNDS} rounds`, rows);
+  samples.print("Storing a list of 2,000 items in Chromium");
 } finally {
   fs.rmSync(directory, { recursive: true });
 }

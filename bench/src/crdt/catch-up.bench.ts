@@ -1,7 +1,6 @@
 /**
  * Measures what a client needs to catch up after it has missed one edit of a list of 10,000 items, beside Yjs and Loro.
- * The target is at most 3 times the bytes of Yjs. It also measures the CPU time of one edit that is sent to a replica
- * with an observer.
+ * It also measures the CPU time of one edit that is sent to a replica with an observer.
  *
  *     npm run bench -w bench -- catch-up
  *
@@ -14,9 +13,10 @@ import { list, lww, map, Replica } from "quorate/crdt";
 import { LoroDoc, LoroMap } from "loro-crdt";
 import * as Y from "yjs";
 
-import { report, type Row } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 
-const ITEMS = Number(process.env["QUORATE_BENCH_ITEMS"] ?? 10_000);
+const ROUNDS = setting("ROUNDS", 3);
+const ITEMS = setting("ITEMS", 10_000);
 
 /** A server's replica of a list of items with a title, and a client's replica with an observer. */
 interface Pair {
@@ -113,24 +113,26 @@ function microseconds(rounds: number, run: (round: number) => void): number {
   return Math.round((user + system) / rounds);
 }
 
-function measure(open: (observer: () => void) => Pair): ReadonlyMap<string, number> {
+const samples = new Samples();
+
+function measure(system: string, open: (observer: () => void) => Pair): void {
   let observed = 0;
   const pair = open(() => (observed += 1));
   for (let i = 0; i < ITEMS; i++) pair.insert(i, `item ${i}`);
-  const results = new Map([["bytes: the whole list", pair.catchUp()]]);
+  samples.addDetail(system, "download of the whole list", pair.catchUp(), "bytes");
   const missing = (name: string, edit: () => void): void => {
     edit();
-    results.set(`bytes: ${name}`, pair.catchUp());
+    samples.add(system, `download of ${name}`, pair.catchUp(), "bytes");
   };
   const anywhere = (round: number): number => (round * 7919) % ITEMS;
-  missing("one title changed (target: 3)", () => pair.set(anywhere(1), "changed"));
-  missing("one item inserted", () => pair.insert(anywhere(2), "new"));
-  missing("one item removed", () => pair.remove(anywhere(3)));
+  missing("a missed edit", () => pair.set(anywhere(1), "changed"));
+  missing("a missed insertion", () => pair.insert(anywhere(2), "new"));
+  missing("a missed removal", () => pair.remove(anywhere(3)));
   const live = (round: number): void => pair.live(() => pair.set(anywhere(round), `live ${round}`));
   microseconds(1000, (round) => live(1000 + round));
-  results.set("µs: edit, send, merge, observe", microseconds(1000, live));
-  missing("one title, after 2,000 edits", () => pair.set(anywhere(4), "changed"));
-  missing("the same, and a restart", () => {
+  samples.addDetail(system, "CPU time: edit, send, merge, observe", microseconds(1000, live), "µs");
+  missing("a missed edit, after 2,000 edits", () => pair.set(anywhere(4), "changed"));
+  missing("a missed edit, after 2,000 edits and a restart", () => {
     pair.set(anywhere(5), "changed");
     pair.restart();
   });
@@ -138,15 +140,12 @@ function measure(open: (observer: () => void) => Pair): ReadonlyMap<string, numb
     pair.set(anywhere(round), `missed ${round}`);
     pair.catchUp();
   });
-  results.set("µs: edit, catch up, observe", catchingUp);
+  samples.addDetail(system, "CPU time: edit, catch up, observe", catchingUp, "µs");
   assert.deepEqual(...pair.values());
   assert.ok(observed > 2000);
-  return results;
 }
 
-const [ours, ofYjs, ofLoro] = [quorate, yjs, loro].map(measure);
-const rows = Array.from(ours!, ([work, value]): Row => {
-  const peer = ofYjs!.get(work)!;
-  return { work, Quorate: value, Yjs: peer, Loro: ofLoro!.get(work)!, ratio: (value / peer).toFixed(2) };
-});
-report(`Catching up on a list of ${ITEMS} items; the ratio is to Yjs`, rows);
+for (let round = 0; round < ROUNDS; round++) {
+  for (const [system, open] of Object.entries({ [OURS]: quorate, Yjs: yjs, Loro: loro })) measure(system, open);
+}
+samples.print(`Catching up on a list of ${ITEMS} items`);

@@ -27,7 +27,7 @@ export type Measure =
   | "remoteFormatting";
 
 export interface Result {
-  /** CPU time of the fastest repetition in milliseconds. The next field has the time of the first repetition. */
+  /** CPU time of the median repetition in milliseconds. The next field has the time of the first repetition. */
   readonly ms?: number;
   readonly firstMs?: number;
   /** The fraction of the work that was completed, if the measurement hit its time limit. */

@@ -5,6 +5,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 
+import { median } from "../figures.ts";
 import { formattedText, type Library, LIBRARIES, type Replica, transaction } from "./crdt-libraries.ts";
 import { type Job, type Result } from "./crdt-job.ts";
 import { readTrace, type Trace, type Txn } from "./crdt-traces.ts";
@@ -19,10 +20,10 @@ function cpuMs(): number {
 
 /**
  * Creates an object and times `count` operations on it, or fewer if the time limit is reached. A fast measurement is
- * repeated, because the first run includes JIT compilation and the best run includes almost none.
+ * repeated, because the first run includes JIT compilation.
  */
 function run<T>(count: number, capMs: number, make: () => T, one: (made: T, i: number) => void): Result {
-  let best: Result = {};
+  const times: number[] = [];
   const stop = cpuMs() + Math.min(capMs / 4, WARM_MS);
   for (let round = 0; round < 8 && (round === 0 || cpuMs() < stop); round++) {
     const made = make();
@@ -35,11 +36,10 @@ function run<T>(count: number, capMs: number, make: () => T, one: (made: T, i: n
       one(made, i);
     }
     const ms = cpuMs() - began;
-    if (i < count) return round === 0 ? { ms, firstMs: ms, done: i / count } : best;
-    const firstMs = best.firstMs ?? ms;
-    best = { ms: Math.min(ms, best.ms ?? Infinity), firstMs, done: 1 };
+    if (i < count) return { done: i / count };
+    times.push(ms);
   }
-  return best;
+  return { ms: median(times), firstMs: times[0]!, done: 1 };
 }
 
 /** Times a function many times, and returns the median of the second half of the runs, when the code is warm. */
@@ -52,8 +52,7 @@ function warm(one: () => void): number {
     one();
     times.push(cpuMs() - began);
   }
-  const later = times.slice(times.length >> 1).toSorted((a, b) => a - b);
-  return later[later.length >> 1]!;
+  return median(times.slice(times.length >> 1));
 }
 
 function edit(replica: Replica, txn: Txn): void {

@@ -11,7 +11,6 @@
  * `QUORATE_BENCH_CASES` selects some of the {@link CASES}. `QUORATE_BENCH_ROUNDS` (3) and `QUORATE_BENCH_BURSTS` (18) shorten a trial run.
  */
 
-import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
@@ -19,8 +18,9 @@ import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { Program } from "@quorate/testkit/programs";
 
-import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
-import { percentile, report } from "../report.ts";
+import { cpuSeconds, cpuSecondsWithChildren, HOST, nextPortBase } from "../clusters.ts";
+import { percentile } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 import { DocumentLoad, writtenText } from "./documents-load.ts";
 import { EMBEDDED, HOCUSPOCUS } from "./servers.ts";
 
@@ -41,8 +41,8 @@ const CASES: Readonly<Record<string, Case>> = {
   pgbouncer: { documents: 21, isPooled: true },
   export: { documents: 21, exports: true },
 };
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
-const BURSTS = Number(process.env["QUORATE_BENCH_BURSTS"] ?? 18);
+const ROUNDS = setting("ROUNDS", 3);
+const BURSTS = setting("BURSTS", 18);
 const content = writtenText(2, 41_000);
 const cleanups: (() => unknown)[] = [];
 
@@ -91,59 +91,38 @@ async function start(isQuorate: boolean, given: Case) {
   cleanups.push(() => load.close());
   const walBytes = async (): Promise<number> =>
     Number(await postgres.sql("SELECT pg_current_wal_insert_lsn() - '0/0'"));
-  return async (bursts: number) => {
-    const [wal, servers, database] = [await walBytes(), cpuSeconds(pids), secondsWithChildren(postgres.pid!)];
+  return async (bursts: number, samples: Samples): Promise<void> => {
+    const [wal, servers, database] = [await walBytes(), cpuSeconds(pids), cpuSecondsWithChildren(postgres.pid!)];
     const delays: number[] = [];
     for (let left = bursts; left > 0; left--) {
       delays.push(...(await load.type(2000)).delays);
       await pause(3000);
     }
-    const [inDatabase, letters] = [secondsWithChildren(postgres.pid!) - database, delays.length];
-    return {
-      "CPU ms": (1000 * (cpuSeconds(pids) - servers + inDatabase)) / letters,
-      "CPU ms in PostgreSQL": (1000 * inDatabase) / letters,
-      "WAL bytes": ((await walBytes()) - wal) / letters,
-      "delay p50 ms": percentile(Float64Array.from(delays), 0.5),
-      "delay p99 ms": percentile(Float64Array.from(delays), 0.99),
-    };
+    const [inDatabase, letters] = [cpuSecondsWithChildren(postgres.pid!) - database, delays.length];
+    const system = isQuorate ? OURS : "Hocuspocus";
+    samples.add(
+      system,
+      "all servers' CPU time per edit",
+      (1000 * (cpuSeconds(pids) - servers + inDatabase)) / letters,
+      "ms",
+    );
+    samples.add(system, "PostgreSQL's CPU time per edit", (1000 * inDatabase) / letters, "ms");
+    samples.add(system, "write-ahead log per edit", ((await walBytes()) - wal) / letters, "bytes");
+    samples.add(system, "median delay of an edit", percentile(Float64Array.from(delays), 0.5), "ms");
+    samples.add(system, "p99 delay of an edit", percentile(Float64Array.from(delays), 0.99), "ms");
   };
 }
-
-/** Returns the processor time of a process and of its children, including those that have ended. */
-function secondsWithChildren(pid: number): number {
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
-  try {
-    return cpuSeconds([pid, ...children]) + (Number(fields[13]) + Number(fields[14])) / 100;
-  } catch {
-    // A child has just ended.
-    return secondsWithChildren(pid);
-  }
-}
-
-const shown = (values: readonly number[], share = 0.5): string =>
-  percentile(Float64Array.from(values), share).toFixed(2);
 
 for (const name of process.env["QUORATE_BENCH_CASES"]?.split(",") ?? Object.keys(CASES)) {
   try {
     const [own, peer] = [await start(true, CASES[name]!), await start(false, CASES[name]!)];
     // One system types while the other pauses.
-    const round = (bursts: number) => Promise.all([own(bursts), pause(2500).then(() => peer(bursts))]);
-    const [warmUp] = await round(4);
-    const rounds: Readonly<Record<string, number>>[][] = [];
-    while (rounds.length < ROUNDS) rounds.push(await round(BURSTS));
-    const rows = Object.keys(warmUp).map((figure) => {
-      const [ours, theirs] = [rounds.map(([each]) => each![figure]!), rounds.map(([, each]) => each![figure]!)];
-      const ratios = ours.map((value, at) => value / theirs[at]!);
-      return {
-        figure,
-        Quorate: shown(ours),
-        Hocuspocus: shown(theirs),
-        ratio: shown(ratios),
-        range: `${shown(ratios, 0)} to ${shown(ratios, 1)}`,
-      };
-    });
-    report(`${name}: one edit among ${CASES[name]!.documents} documents of ${content.update.length} bytes`, rows);
+    const round = (bursts: number, samples: Samples) =>
+      Promise.all([own(bursts, samples), pause(2500).then(() => peer(bursts, samples))]);
+    const [warmUp, samples] = [new Samples(), new Samples()];
+    await round(4, warmUp);
+    for (let left = ROUNDS; left > 0; left--) await round(BURSTS, samples);
+    samples.print(`${name}: one edit among ${CASES[name]!.documents} documents of ${content.update.length} bytes`);
   } finally {
     for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
   }

@@ -25,11 +25,12 @@ import { Program } from "@quorate/testkit/programs";
 
 import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
 import { percentile, report, type Row } from "../report.ts";
+import { setting } from "../samples.ts";
 import { fill, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
-import { HOCUSPOCUS, measureTyping, rowOf, type Server, startNodes } from "./servers.ts";
+import { HOCUSPOCUS, measureTyping, type Server, startNodes } from "./servers.ts";
 
 const IS_QUICK = process.argv.includes("--quick");
-const NODES = Number(process.env["QUORATE_BENCH_NODES"] ?? 1);
+const NODES = setting("NODES", 1);
 const PEOPLE = 3;
 const SETTINGS: LoadSettings = {
   documents: IS_QUICK ? 300 : 1000,
@@ -107,11 +108,8 @@ try {
     await pause(CLOSING_MS);
     report("opening a stored document", await measureOpening(servers));
   }
-  const measured = await measureTyping(servers, SETTINGS, 10_000);
-  report(
-    `${PEOPLE * SETTINGS.documents} people type into ${SETTINGS.documents} documents`,
-    measured.map((each) => rowOf(each, measured.at(-1)!)),
-  );
+  const samples = await measureTyping(servers, SETTINGS, 10_000);
+  samples.print(`${PEOPLE * SETTINGS.documents} people type into ${SETTINGS.documents} documents`);
 } finally {
   await Promise.all(servers.map((server) => server.stop()));
 }

@@ -8,10 +8,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import { NAMES } from "@quorate/testkit/cluster";
 
 import { cpuSeconds, HOST, residentMegabytes, startQuorate } from "../clusters.ts";
-import { percentile, type Row } from "../report.ts";
+import { percentile } from "../report.ts";
+import { counted, OURS, Samples, setting } from "../samples.ts";
 import { DocumentLoad, type LoadSettings } from "./documents-load.ts";
 
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
+const ROUNDS = setting("ROUNDS", 3);
 
 /**
  * Source code of the Hocuspocus server. It has the default settings, except that it does not disconnect idle editors.
@@ -53,24 +54,11 @@ export interface Server {
   readonly stop: () => Promise<void>;
 }
 
-export interface Measured {
-  readonly name: string;
-  /** Edits per second of processor time, of all processes together. */
-  readonly rate: number;
-  /** Memory of the server's largest process. */
-  readonly megabytes: number;
-  /** Median time in milliseconds until an edit has reached all other editors. */
-  readonly p50: number;
-  readonly p99: number;
-}
-
-/** @param checkout - Another checkout of this repository, whose program is started instead of ours. */
-export async function startNodes(nodes: number, checkout?: string): Promise<Server> {
-  const cluster = startQuorate({ services: "documents", names: NAMES.slice(0, nodes) }, checkout);
+export async function startNodes(nodes: number): Promise<Server> {
+  const cluster = startQuorate({ services: "documents", names: NAMES.slice(0, nodes) });
   await cluster.ready;
   const urls = cluster.ports.map((port) => `ws://${HOST}:${port - 2}/documents`);
-  const name = nodes === 1 ? "one node" : `${nodes} nodes`;
-  return { name, urls, pids: cluster.pids(), stop: cluster.stop };
+  return { name: OURS, urls, pids: cluster.pids(), stop: cluster.stop };
 }
 
 /** Lets people type on each of the servers in turn. */
@@ -78,49 +66,34 @@ export async function measureTyping(
   servers: readonly Server[],
   settings: LoadSettings,
   usualMs: number,
-): Promise<readonly Measured[]> {
-  const roundMs = Number(process.env["QUORATE_BENCH_MS"] ?? usualMs);
+): Promise<Samples> {
+  const roundMs = setting("MS", usualMs);
   const loads: DocumentLoad[] = [];
   try {
     loads.push(...(await Promise.all(servers.map(({ urls }) => DocumentLoad.open(urls, settings)))));
     // Warm up the servers before measuring.
     await Promise.all(loads.map((load) => load.type(roundMs / 2)));
-    const rounds = servers.map(() => ({ letters: 0, cpu: 0, p50: [] as number[], p99: [] as number[] }));
+    const samples = new Samples();
+    const editors = counted(settings.documents * settings.peoplePerDocument, "editor");
     await pause(settings.storeMs ?? 0);
     for (let left = ROUNDS; left > 0; left--) {
-      for (const [i, { pids }] of servers.entries()) {
-        const total = rounds[i]!;
+      for (const [i, { name, pids }] of servers.entries()) {
         const before = cpuSeconds(pids);
         const { letters, delays } = await loads[i]!.type(roundMs);
         await pause(settings.storeMs ?? 0);
-        total.letters += letters;
-        total.cpu += cpuSeconds(pids) - before;
-        total.p50.push(percentile(delays, 0.5));
-        total.p99.push(percentile(delays, 0.99));
+        samples.add(name, `CPU time per edit, ${editors}`, (1e6 * (cpuSeconds(pids) - before)) / letters, "µs");
+        samples.add(name, `median delay of an edit, ${editors}`, percentile(delays, 0.5), "ms");
+        samples.addDetail(name, `p99 delay of an edit, ${editors}`, percentile(delays, 0.99), "ms");
+        samples.add(
+          name,
+          `memory, ${counted(settings.documents, "open document")}`,
+          Math.max(...residentMegabytes(pids)),
+          "MB",
+        );
       }
     }
-    return servers.map(({ name, pids }, i) => {
-      const { letters, cpu, p50, p99 } = rounds[i]!;
-      const megabytes = Math.max(...residentMegabytes(pids));
-      return { name, rate: letters / cpu, megabytes, p50: median(p50), p99: median(p99) };
-    });
+    return samples;
   } finally {
     for (const load of loads) load.close();
   }
-}
-
-export function rowOf({ name, rate, megabytes, p50, p99 }: Measured, peer: Measured): Row {
-  return {
-    server: name,
-    "edits per CPU s": Math.round(rate),
-    ratio: (rate / peer.rate).toFixed(2),
-    "MB per process": megabytes,
-    "MB ratio": (megabytes / peer.megabytes).toFixed(2),
-    "p50 ms": p50.toFixed(1),
-    "p99 ms": p99.toFixed(1),
-  };
-}
-
-function median(values: readonly number[]): number {
-  return percentile(Float64Array.from(values), 0.5);
 }

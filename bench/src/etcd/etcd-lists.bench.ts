@@ -3,24 +3,25 @@
  * the first write, the CPU time for listing 40,000 values of 1 kB and for listing their keys, and the anonymous memory
  * with these values. Small puts and gets are measured too, because they must not pay for faster lists.
  *
- *     npm run bench -w bench -- etcd-lists [--peer DIR] [--only start|lists|small] [--quick]
+ *     npm run bench -w bench -- etcd-lists [--beside DIR] [--only start|lists|small] [--quick]
  *
  * DIR is another checkout of this repository, installed and built. The two checkouts take turns, and each row gives the
  * medians and their ratio. `--quick` makes only one round.
  */
 
-import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
 import { METHODS } from "@quorate/etcd/wire";
 import { anonymousMegabytes } from "@quorate/testkit/anonymous-memory";
-import { COMMAND, commandIn } from "@quorate/testkit/node-process";
+import { commandIn } from "@quorate/testkit/node-process";
 import { argumentsOf } from "@quorate/testkit/programs";
 import { Servers, withServers } from "@quorate/testkit/servers";
 
 import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
-import { percentile, report } from "../report.ts";
+import type { Unit } from "../figures.ts";
+import { CHECKOUTS } from "../package/installed.ts";
+import { Samples } from "../samples.ts";
 import { connect, fill } from "./etcd-fill.ts";
 import { putRequest, rangeRequest } from "./etcd-requests.ts";
 import { firstWrite } from "./first-write.ts";
@@ -31,7 +32,7 @@ const VALUE_BYTES = 1000;
 const ALL = { key: Buffer.from("/registry/items/"), rangeEnd: Buffer.from("/registry/items0") };
 
 /** The results of one round, by the names of their rows. */
-type Results = Readonly<Record<string, number>>;
+type Results = Readonly<Record<string, readonly [number, Unit]>>;
 
 /** Freshly launched processes of `quorate etcd`, which found a new cluster. */
 class Members extends Servers<number> {
@@ -64,7 +65,7 @@ class Members extends Servers<number> {
 function coldStart(command: string): Promise<Results> {
   const launched = performance.now();
   return withServers(new Members(command, 3), async ({ ports }) => {
-    return { "cold start to the first write, ms": (await firstWrite(ports)) - launched };
+    return { "cold start to the first write": [(await firstWrite(ports)) - launched, "ms"] };
   });
 }
 
@@ -87,12 +88,12 @@ function lists(command: string): Promise<Results> {
       }
       return 1000 * (cpuSeconds([pid]) - before);
     };
-    const results = {
-      "5 lists of values, CPU ms": await listMs(5, false),
-      "10 lists of keys, CPU ms": await listMs(10, true),
-      "anonymous MB, empty": empty,
-      "anonymous MB, filled": filled,
-      "anonymous MB, after the lists": anonymousMegabytes(pid),
+    const results: Results = {
+      "5 lists of values, CPU time": [await listMs(5, false), "ms"],
+      "10 lists of keys, CPU time": [await listMs(10, true), "ms"],
+      "anonymous memory, empty": [empty, "MB"],
+      "anonymous memory, filled": [filled, "MB"],
+      "anonymous memory, after the lists": [anonymousMegabytes(pid), "MB"],
     };
     connection.close();
     return results;
@@ -111,50 +112,36 @@ function smallCalls(command: string): Promise<Results> {
       return (1e6 * (cpuSeconds(pids) - before)) / (calls - errors);
     };
     return {
-      "a small put, CPU µs": await microseconds({ path: METHODS.put.path, request: putRequest("small", 256) }),
-      "a small get, CPU µs": await microseconds({ path: METHODS.range.path, request: rangeRequest("small") }),
+      "a small put, CPU time": [
+        await microseconds({ path: METHODS.put.path, request: putRequest("small", 256) }),
+        "µs",
+      ],
+      "a small get, CPU time": [await microseconds({ path: METHODS.range.path, request: rangeRequest("small") }), "µs"],
     };
   });
 }
 
 const { values: flags } = parseArgs({
   options: {
-    peer: { type: "string" },
+    beside: { type: "string" },
     only: { type: "string" },
     quick: { type: "boolean" },
     json: { type: "boolean" },
   },
 });
-// Resolve from where the user ran npm (INIT_CWD), because npm runs scripts in the package's folder.
-const peer = flags.peer === undefined ? [] : [commandIn(path.resolve(process.env["INIT_CWD"] ?? ".", flags.peer))];
-const commands = [COMMAND, ...peer];
 const parts = [
   { name: "start", measure: coldStart, rounds: 7 },
   { name: "lists", measure: lists, rounds: 3 },
   { name: "small", measure: smallCalls, rounds: 3 },
 ].filter(({ name }) => name === (flags.only ?? name));
 
-/** For each row, the samples of each command. */
-const samples = new Map<string, number[][]>();
+const samples = new Samples();
 for (const { measure, rounds } of parts) {
   for (let round = 0; round < (flags.quick === true ? 1 : rounds); round++) {
-    for (const [index, command] of commands.entries()) {
-      for (const [row, value] of Object.entries(await measure(command))) {
-        if (!samples.has(row))
-          samples.set(
-            row,
-            Array.from(commands, () => []),
-          );
-        samples.get(row)![index]!.push(value);
-      }
+    for (const [name, checkout] of CHECKOUTS) {
+      for (const [what, result] of Object.entries(await measure(commandIn(checkout))))
+        samples.add(name, what, ...result);
     }
   }
 }
-report(
-  `quorate etcd with ${KEYS} values of ${VALUE_BYTES} bytes`,
-  Array.from(samples, ([measurement, lists]) => {
-    const [ours, theirs] = lists.map((list) => Number(percentile(Float64Array.from(list), 0.5).toPrecision(3)));
-    const compared = theirs === undefined ? {} : { peer: theirs, ratio: (ours! / theirs).toFixed(2) };
-    return { measurement, "this checkout": ours!, ...compared };
-  }),
-);
+samples.print(`quorate etcd with ${KEYS} values of ${VALUE_BYTES} bytes`);

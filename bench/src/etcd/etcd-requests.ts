@@ -8,14 +8,6 @@ export function rangeRequest(key: string): Uint8Array {
   return field(1, Buffer.from(key));
 }
 
-export function lockRequest(name: string, lease: bigint): Uint8Array {
-  return Buffer.concat([field(1, Buffer.from(name)), Buffer.of(2 << 3), varint(lease)]);
-}
-
-export function unlockRequest(key: string): Uint8Array {
-  return field(1, Buffer.from(key));
-}
-
 function varint(value: bigint): Buffer {
   const bytes: number[] = [];
   let left = value;

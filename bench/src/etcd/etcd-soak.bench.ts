@@ -1,7 +1,6 @@
 /**
  * Measures each member's memory under a steady load, compared with a real etcd. 24 clients rewrite 32,000 keys of 500
- * bytes and take locks and leases. The history is compacted every minute. A member's memory should stop growing after
- * ten minutes, and stay below etcd's peak.
+ * bytes and take locks and leases. The history is compacted every minute. Memory that keeps growing points to a leak.
  *
  *     npm run bench -w bench -- etcd-soak
  *

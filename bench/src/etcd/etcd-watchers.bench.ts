@@ -12,17 +12,17 @@ import { METHODS, watchCreateRequest, type WatchCreateRequest } from "@quorate/e
 import type { GrpcConnection } from "@quorate/grpc/client";
 
 import { type Cluster, cpuSeconds, hasEtcd, HOST, startEtcd, startQuorate } from "../clusters.ts";
-import { report, type Row } from "../report.ts";
+import { Samples, setting } from "../samples.ts";
 import { connect } from "./etcd-fill.ts";
 import { putRequest } from "./etcd-requests.ts";
 import { runLoad } from "./h2-load.ts";
 
 const WATCHERS = 10_000;
-const CONNECTIONS = Number(process.env["QUORATE_BENCH_CONNECTIONS"] ?? WATCHERS);
+const CONNECTIONS = setting("CONNECTIONS", WATCHERS);
 const CONNECTING_AT_ONCE = 50;
-const LOAD_ROUNDS = 3;
-const LOAD_MS = 2000;
-const EVENT_ROUNDS = 15;
+const ROUNDS = setting("ROUNDS", 3);
+const LOAD_MS = setting("MS", 1000);
+const EVENTS_PER_ROUND = 3;
 const CALL_MS = 30_000;
 const KEY = Buffer.from("watched");
 
@@ -82,9 +82,7 @@ class Watchers {
   }
 }
 
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
-}
+const samples = new Samples();
 
 /** Measures the leader's CPU time per put, in microseconds, under a load of 64 clients. */
 async function putCost(cluster: Cluster): Promise<number> {
@@ -102,62 +100,47 @@ async function putCost(cluster: Cluster): Promise<number> {
   return (1e6 * (cpuSeconds(pids) - before)) / (calls - errors);
 }
 
-async function besideOthers(cluster: Cluster): Promise<Row> {
+async function besideOthers(cluster: Cluster): Promise<void> {
   const prefixOf = (i: number) => ({ key: Buffer.from(`/nodes/${i}/`), rangeEnd: Buffer.from(`/nodes/${i}0`) });
-  const [alone, beside]: [number[], number[]] = [[], []];
-  await putCost(cluster);
-  for (let round = 0; round < LOAD_ROUNDS; round++) {
-    alone.push(await putCost(cluster));
+  // These loads warm the servers up.
+  for (let i = 0; i < 3; i++) await putCost(cluster);
+  for (let round = 0; round < ROUNDS; round++) {
+    samples.addDetail(cluster.name, "leader's CPU time per write, without watchers", await putCost(cluster), "µs");
     const watchers = await new Watchers().open(cluster, 10, prefixOf);
-    beside.push(await putCost(cluster));
+    samples.add(cluster.name, "leader's CPU time per write, beside 10,000 idle watchers", await putCost(cluster), "µs");
     watchers.close();
     // Run an unmeasured load to give the server time to remove the closed watchers.
     await putCost(cluster);
   }
-  return {
-    server: cluster.name,
-    "µs without": median(alone).toFixed(1),
-    "µs with": median(beside).toFixed(1),
-    ratio: (median(beside) / median(alone)).toFixed(2),
-  };
 }
 
-async function seenByAll(cluster: Cluster): Promise<Row> {
+async function seenByAll(cluster: Cluster): Promise<void> {
   const leader = await cluster.leader();
   const pids = [cluster.pids()[leader]!];
   const watchers = await new Watchers().open(cluster, CONNECTIONS, () => ({ key: KEY }));
   const writer = await connect(cluster, leader);
-  const times: number[] = [];
-  const before = cpuSeconds(pids);
-  for (let round = 0; round < EVENT_ROUNDS; round++) {
-    const last = watchers.expect();
-    const began = performance.now();
-    await writer.unary(METHODS.put, METHODS.put.request.create({ key: KEY, value: Buffer.alloc(1000, round) }), {
-      timeoutMs: CALL_MS,
-    });
-    await last;
-    times.push(performance.now() - began);
+  const request = METHODS.put.request.create({ key: KEY, value: Buffer.alloc(1000) });
+  for (let round = 0; round < ROUNDS; round++) {
+    const [began, before] = [performance.now(), cpuSeconds(pids)];
+    for (let event = 0; event < EVENTS_PER_ROUND; event++) {
+      await Promise.all([watchers.expect(), writer.unary(METHODS.put, request, { timeoutMs: CALL_MS })]);
+    }
+    const [ms, cpuMs] = [performance.now() - began, 1000 * (cpuSeconds(pids) - before)];
+    samples.add(cluster.name, "time until 10,000 watchers have seen a write", ms / EVENTS_PER_ROUND, "ms");
+    samples.add(cluster.name, "leader's CPU time to notify 10,000 watchers", cpuMs / EVENTS_PER_ROUND, "ms");
   }
-  const seconds = cpuSeconds(pids) - before;
   for (const each of [writer, watchers]) each.close();
-  return {
-    server: cluster.name,
-    "median ms until the last": Math.round(median(times)),
-    "processor ms of the leader": Math.round((1000 * seconds) / EVENT_ROUNDS),
-  };
 }
 
-const [others, all]: [Row[], Row[]] = [[], []];
 for (const start of [() => startQuorate({ services: "etcd" }), startEtcd]) {
   if (start === startEtcd && !hasEtcd()) continue;
   const cluster = start();
   try {
     await cluster.ready;
-    others.push(await besideOthers(cluster));
-    all.push(await seenByAll(cluster));
+    await besideOthers(cluster);
+    await seenByAll(cluster);
   } finally {
     await cluster.stop();
   }
 }
-report(`Processor time of the leader for a put, beside ${WATCHERS} watchers of other prefixes`, others);
-report(`A put seen by ${WATCHERS} watchers of its key, on ${CONNECTIONS} connections`, all);
+samples.print("Watchers at the leader of three servers");

@@ -17,10 +17,7 @@ export interface Call {
   readonly request: Uint8Array;
 }
 
-/** What the clients send: either one call for all of them, or a sequence of calls that each client repeats. */
-type Calls = Call | { readonly callsOf: (client: number) => readonly Call[] };
-
-export type LoadOptions = Calls & {
+export type LoadOptions = Call & {
   readonly host: string;
   readonly port: number;
   /** Number of calls in flight. */
@@ -67,8 +64,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const connections: Connection[] = [];
   for (let i = 0; i < count; i++) {
     const streams = Math.min(STREAMS_PER_CONNECTION, options.clients - i * STREAMS_PER_CONNECTION);
-    const clients = Array.from({ length: streams }, (_, j) => i * STREAMS_PER_CONNECTION + j);
-    connections.push(await Connection.open(options, clients, run));
+    connections.push(await Connection.open(options, streams, run));
   }
   run.begin();
   for (const connection of connections) connection.start();
@@ -87,23 +83,14 @@ class Run {
   ended = false;
   startedAt = 0;
   readonly samples: Float64Array;
-  /** For each client, its encoded calls and the index of the call that it sends next. */
-  private readonly scripts: readonly { readonly calls: readonly Buffer[]; next: number }[];
+  /** The encoded call, which every client repeats. */
+  readonly frames: Buffer;
   private onSuccess: (() => void) | undefined;
 
   constructor(options: LoadOptions) {
-    const { clients } = options;
     // A load that waits for one success is repeated while servers start, and must not take CPU time from them.
     this.samples = new Float64Array(options.until === "success" ? 0 : MAX_SAMPLES);
-    const callsOf = "callsOf" in options ? options.callsOf : () => [options];
-    this.scripts = Array.from({ length: clients }, (_, client) => {
-      return { calls: callsOf(client).map(framesOf), next: 0 };
-    });
-  }
-
-  nextCall(client: number): Buffer {
-    const script = this.scripts[client]!;
-    return script.calls[script.next++ % script.calls.length]!;
+    this.frames = framesOf(options);
   }
 
   begin(): void {
@@ -130,16 +117,16 @@ class Connection {
   private readonly socket: Socket;
   private readonly authority: string;
   private readonly run: Run;
-  private readonly clients: readonly number[];
+  private readonly clients: number;
   private nextStream = 1;
-  /** The client and start time of each open stream, and whether a message has arrived. */
-  private readonly open = new Map<number, { client: number; at: number; answered: boolean }>();
+  /** The start time of each open stream, and whether a message has arrived. */
+  private readonly open = new Map<number, { at: number; answered: boolean }>();
   private rest: Buffer = Buffer.alloc(0);
   private readonly out = new Writer();
   /** The arrival time of the latest chunk. It also serves as the start time of the calls that are sent in response. */
   private nowMs = 0;
 
-  static async open(options: LoadOptions, clients: readonly number[], run: Run): Promise<Connection> {
+  static async open(options: LoadOptions, clients: number, run: Run): Promise<Connection> {
     const socket = net.connect(options.port, options.host);
     socket.setNoDelay(true);
     await new Promise<void>((resolve, reject) => {
@@ -148,7 +135,7 @@ class Connection {
     return new Connection(socket, `${options.host}:${options.port}`, clients, run);
   }
 
-  private constructor(socket: Socket, authority: string, clients: readonly number[], run: Run) {
+  private constructor(socket: Socket, authority: string, clients: number, run: Run) {
     this.socket = socket;
     this.authority = authority;
     this.clients = clients;
@@ -164,18 +151,18 @@ class Connection {
 
   start(): void {
     this.nowMs = performance.now();
-    for (const client of this.clients) this.call(client);
+    for (let i = 0; i < this.clients; i++) this.call();
   }
 
   close(): void {
     this.socket.destroy();
   }
 
-  private call(client: number): void {
+  private call(): void {
     const id = this.nextStream;
     this.nextStream += 2;
-    this.open.set(id, { client, at: this.nowMs, answered: false });
-    const frames = this.run.nextCall(client);
+    this.open.set(id, { at: this.nowMs, answered: false });
+    const { frames } = this.run;
     const { out } = this;
     const start = out.length;
     this.send(id === 1 ? withFirstHeaders(frames, this.authority) : frames);
@@ -227,7 +214,7 @@ class Connection {
     if (type !== RST_STREAM && (flags & END_STREAM) === 0) return;
     this.open.delete(id);
     this.run.done(this.nowMs - stream.at, stream.answered);
-    if (!this.run.ended) this.call(stream.client);
+    if (!this.run.ended) this.call();
   }
 }
 

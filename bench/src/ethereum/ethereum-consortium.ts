@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { commandIn } from "@quorate/testkit/node-process";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Wallet } from "ethers";
@@ -38,7 +39,7 @@ export class Consortium {
   readonly peers: string = this.members.map(({ entry }) => entry).join();
 
   constructor(checkout: string = fileURLToPath(new URL("../../../", import.meta.url))) {
-    this.command = path.join(checkout, "apps/cli/bin/quorate.mjs");
+    this.command = commandIn(checkout);
   }
 
   /** Starts the first `count` validators, and perhaps the first one's follower. Resolves when the validators have a block. */

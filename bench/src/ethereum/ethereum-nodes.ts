@@ -1,7 +1,8 @@
 /** Starts Ethereum development nodes for the benchmarks, each in its own process. */
 
-import { checkoutOf, OTHER_CHECKOUT } from "../beside.ts";
+import { OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
+import { OURS } from "../samples.ts";
 
 export class EthereumNode {
   readonly name: string;
@@ -41,11 +42,10 @@ export class EthereumNode {
   }
 }
 
-/** Starts this project's node, and that of the `--beside` or `--peer` checkout if there is one. */
+/** Starts this project's node, and that of the `--beside` checkout if there is one. */
 export async function startQuorateNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
-  const nodes = [await ours("quorate", intervalMs)];
-  const other = checkoutOf("--peer") ?? OTHER_CHECKOUT;
-  if (other !== undefined) nodes.push(await ours("beside", intervalMs, other));
+  const nodes = [await ours(OURS, intervalMs)];
+  if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, OTHER_CHECKOUT));
   return nodes;
 }
 

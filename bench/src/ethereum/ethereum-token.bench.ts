@@ -4,9 +4,9 @@
  * from one contract to another. Each transfer goes to a new holder, and each query names a different one.
  *
  *     npm run peers -- anvil solidity
- *     npm run bench -w bench -- ethereum-token --peer ../earlier
+ *     npm run bench -w bench -- ethereum-token [--beside DIR]
  *
- * Hardhat 3 and anvil are measured too if they are installed. The nodes take turns, and each one's best round counts.
+ * Hardhat 3 and anvil are measured too if they are installed. The nodes take turns.
  * The floor is `runTx` of the bare EVM library in this process, with the state in plain maps. It has no trie, no
  * signature and no JSON-RPC. `--quick` runs a small size, to check that the benchmark works.
  * `QUORATE_BENCH_ROUNDS` is the number of measured rounds (3).
@@ -17,20 +17,22 @@ import { hasPeer } from "@quorate/testkit/peers/installed";
 import { getCreateAddress, toBeHex } from "ethers";
 
 import { cpuSeconds } from "../clusters.ts";
-import { report, type Row } from "../report.ts";
+import { Samples, setting } from "../samples.ts";
 import { bareLibrary, type Call } from "./ethereum-floor.ts";
 import { EthereumNode, startQuorateNodes } from "./ethereum-nodes.ts";
 import { signTransfers, tokenDeployment } from "./ethereum-transactions.ts";
 
 const IS_QUICK = process.argv.includes("--quick");
 /** The first round warms up, and does not count. */
-const ROUNDS = 1 + (IS_QUICK ? 1 : Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3));
+const ROUNDS = 1 + (IS_QUICK ? 1 : setting("ROUNDS", 3));
 const BLOCK = 250;
 /** The number of operations of each kind in one round. */
 const COUNT = IS_QUICK ? BLOCK : 3 * BLOCK;
 const BATCH = 50;
 /** The workload of call frames has this many STATICCALLs in each `eth_call`. */
 const FRAMES = 100;
+/** Linux counts CPU time in steps of 10 ms, so a fast node repeats its queries until it has used this many seconds. */
+const LEAST_CPU_SECONDS = 0.2;
 
 const [deployment] = await signTransfers(1, 0, tokenDeployment());
 const { from } = deployment!;
@@ -44,6 +46,8 @@ const LOOP = `0x63313ce5675f52${toBeHex(0x6000 + FRAMES).slice(2)}5b5f5f6004601c
 interface Work {
   readonly name: string;
   readonly operations: number;
+  /** Whether the work changes nothing, so that a node can repeat it. */
+  readonly isQuery: boolean;
   readonly calls: readonly Call[];
   readonly run: (node: EthereumNode) => Promise<void>;
 }
@@ -56,6 +60,7 @@ function queries(name: string, method: string, calls: readonly Call[], operation
   return {
     name,
     operations,
+    isQuery: true,
     calls,
     run: (node) =>
       inBatches(
@@ -86,23 +91,21 @@ async function workOf(round: number): Promise<readonly Work[]> {
     const balance = await node.call("eth_call", balanceOf(indexes.at(-1)!), "latest");
     if (Number(balance) !== 1) throw new Error(`${node.name} has not executed all transfers`);
   };
-  // Hardhat runs these calls so quickly that fewer of them would take only a few ticks of the 10 ms CPU clock.
   const loops = Array.from({ length: COUNT / 10 }, () => ({ from, data: LOOP }));
   return [
-    queries("estimate of a transfer", "eth_estimateGas", indexes.map(transfer)),
-    { name: "transfer, 250 in a block", operations: COUNT, calls: indexes.map(transfer), run },
-    queries("balanceOf", "eth_call", indexes.map(balanceOf)),
+    queries("gas estimate", "eth_estimateGas", indexes.map(transfer)),
+    { name: "token transfer, 250 in a block", operations: COUNT, isQuery: false, calls: indexes.map(transfer), run },
+    queries("`balanceOf`", "eth_call", indexes.map(balanceOf)),
     queries("call between contracts", "eth_call", loops, loops.length * FRAMES),
   ];
 }
 
 const nodes = [...(await startQuorateNodes())];
-/** The microseconds per operation, by workload and server. */
-const best = new Map<string, Map<string, number>>();
+const samples = new Samples();
 try {
   const add = (name: string, peer: EthereumPeer) =>
     nodes.push(new EthereumNode(name, peer.url, peer.pids[0]!, () => peer.stop()));
-  if (hasPeer("solidity")) add("hardhat 3", await EthereumPeer.hardhat3());
+  if (hasPeer("solidity")) add("Hardhat", await EthereumPeer.hardhat3());
   if (hasPeer("anvil")) add("anvil", await EthereumPeer.anvil(["--silent"]));
   for (const node of nodes) {
     await node.call("hardhat_setLoggingEnabled", false);
@@ -113,16 +116,20 @@ try {
   const floor = await bareLibrary();
   await floor([{ from, data: tokenDeployment().data! }]);
   for (let round = 0; round < ROUNDS; round++) {
-    for (const { name, operations, calls, run } of await workOf(round)) {
-      const times = best.get(name) ?? new Map<string, number>();
-      best.set(name, times);
+    for (const { name, operations, isQuery, calls, run } of await workOf(round)) {
       const note = (server: string, seconds: number): void => {
-        if (round > 0) times.set(server, Math.min(times.get(server) ?? Infinity, (1e6 * seconds) / operations));
+        if (round > 0) samples.add(server, `CPU time per ${name}`, (1e6 * seconds) / operations, "µs");
       };
       for (const node of nodes) {
         const before = cpuSeconds([node.pid]);
-        await run(node);
-        note(node.name, cpuSeconds([node.pid]) - before);
+        let [runs, seconds] = [0, 0];
+        while (seconds < LEAST_CPU_SECONDS) {
+          await run(node);
+          runs++;
+          seconds = cpuSeconds([node.pid]) - before;
+          if (!isQuery) break;
+        }
+        note(node.name, seconds / runs);
       }
       note("floor", await floor(calls));
     }
@@ -130,11 +137,4 @@ try {
 } finally {
   await Promise.all(nodes.map((node) => node.stop()));
 }
-const rows = [...best].flatMap(([work, times]) => {
-  return Array.from(times, ([server, time]): Row => {
-    // The system counts processor time in steps of 10 ms, so a very fast server can show 0.
-    const ratio = time === 0 ? "" : (times.get("quorate")! / time).toFixed(2);
-    return { work, server, "CPU µs each": Math.round(time), "quorate to it": ratio };
-  });
-});
-report("processor time of an ERC-20 token", rows);
+samples.print("processor time of an ERC-20 token");

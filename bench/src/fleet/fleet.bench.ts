@@ -8,6 +8,7 @@
  *
  *     npm run bench -w bench -- fleet [--clients 10000] [--only etcd|zookeeper|quorate|etcd-quorate]
  *
+ * `QUORATE_BENCH_TTL_MS` changes the length of the leases and sessions, and `QUORATE_BENCH_ROUNDS` the number of rounds (3).
  * Each process needs one open file for each client: see `ulimit -Hn`.
  */
 
@@ -15,58 +16,44 @@ import { parseArgs } from "node:util";
 
 import { withServers } from "@quorate/testkit/servers";
 
-import { report, type Row } from "../report.ts";
+import { counted, OURS, Samples, setting } from "../samples.ts";
 import { Fleet, type FleetResult } from "./fleet.ts";
 import { SYSTEMS } from "./systems.ts";
 
-const TTL_MS = 30_000;
+const TTL_MS = setting("TTL_MS", 30_000);
+const ROUNDS = setting("ROUNDS", 3);
 
 const options = { clients: { type: "string", default: "10000" }, only: { type: "string", default: "" } } as const;
 const { values } = parseArgs({ options, strict: false });
 const clients = Number(values.clients);
 if (!Number.isInteger(clients) || clients < 1) throw new Error("--clients needs a whole number");
 
-/** Sums up a run: the total CPU time of all phases, and the highest memory at the end of any phase. */
-function totalOf({ phases }: FleetResult) {
-  return {
-    name: "all",
-    seconds: phases.reduce((sum, phase) => sum + phase.seconds, 0),
-    cpuSeconds: phases.reduce((sum, phase) => sum + phase.cpuSeconds, 0),
-    megabytes: Math.max(...phases.map((phase) => phase.megabytes)),
-  };
+const samples = new Samples();
+
+/** Records the total CPU time of all phases, and the highest memory at the end of any phase. */
+function record(system: string, service: string, { phases }: FleetResult): void {
+  const who = counted(clients, `${service} client`);
+  const total = phases.reduce((sum, phase) => sum + phase.cpuSeconds, 0);
+  samples.add(system, `servers' CPU time, ${who}`, total, "s");
+  samples.add(system, `servers' memory, ${who}`, Math.max(...phases.map((phase) => phase.megabytes)), "MB");
+  for (const { name, cpuSeconds } of phases) samples.addDetail(system, `CPU time, ${who}: ${name}`, cpuSeconds, "s");
 }
 
-function rowsOf(server: string, result: FleetResult, original?: FleetResult): readonly Row[] {
-  const ratio = (own: number, theirs?: number) => (theirs ? (own / theirs).toFixed(2) : "");
-  const theirs = original === undefined ? [] : [...original.phases, totalOf(original)];
-  return [...result.phases, totalOf(result)].map(({ name, seconds, cpuSeconds, megabytes }) => {
-    const peer = theirs.find((phase) => phase.name === name);
-    return {
-      server,
-      phase: name,
-      seconds: seconds.toFixed(1),
-      "CPU seconds": cpuSeconds.toFixed(1),
-      "CPU ratio": ratio(cpuSeconds, peer?.cpuSeconds),
-      MB: megabytes,
-      "MB ratio": ratio(megabytes, peer?.megabytes),
-    };
-  });
-}
-
-for (const [service, systems] of Object.entries(SYSTEMS)) {
-  const rows: Row[] = [];
-  let original: FleetResult | undefined;
-  for (const server of ["original", "quorate"] as const) {
-    if (!`${service}-${server}`.includes(String(values.only))) continue;
-    const result = await withServers(await systems[server](), (system) =>
-      new Fleet(system, { clients, ttlMs: TTL_MS }).run(),
-    );
-    rows.push(...rowsOf(server, result, original));
-    const { losses } = result;
-    if (losses.length > 0) console.error(`${server}: ${losses.length} losses, first ${losses[0]}`);
-    // A run with losses ends early, so it cannot serve as the baseline for ratios.
-    if (server === "original") original = losses.length === 0 ? result : undefined;
-    else if (losses.length > 0) process.exitCode = 1;
+for (const [service, systems] of Object.entries({ etcd: SYSTEMS.etcd, ZooKeeper: SYSTEMS.zookeeper })) {
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const server of ["quorate", "original"] as const) {
+      if (!`${service.toLowerCase()}-${server}`.includes(String(values.only))) continue;
+      const result = await withServers(await systems[server](), (system) =>
+        new Fleet(system, { clients, ttlMs: TTL_MS }).run(),
+      );
+      const [name, { losses }] = [server === "quorate" ? OURS : service, result];
+      // A round with losses ends early, so its costs cannot be compared.
+      if (losses.length === 0) record(name, service, result);
+      else {
+        console.error(`${name}: ${losses.length} losses, first ${losses[0]}`);
+        if (server === "quorate") process.exitCode = 1;
+      }
+    }
   }
-  if (rows.length > 0) report(`${clients} clients of ${service}, three members together`, rows);
 }
+samples.print("Three members together, while two of them fail in turn");

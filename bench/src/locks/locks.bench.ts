@@ -1,15 +1,14 @@
 /**
- * Measures `q.lock` as an application calls it, from the packed package, beside Redlock. Each system has three servers that sync every
- * write. The systems are warmed up, take turns, and the median of their rounds counts.
+ * Measures `q.lock` as an application calls it, from the packed package, beside Redlock. Each system has three servers
+ * that sync every write. The systems are warmed up, and then take turns.
  *
  *     npm run bench -w bench -- locks [--beside DIR] [--quick]
  *
- * It needs `npm run peers -- redis redlock`. `--beside` adds the client and the servers of another checkout. `--quick` measures only
- * the two loads that the summary shows. `QUORATE_BENCH_MS` is the length of a round (2,000).
- *
- * Redlock has no queue, so its callers of one name would mostly sleep between their attempts, and it is left out of that load.
+ * It needs `npm run peers -- redis redlock`. `--beside` adds the client and the servers of another checkout, and `--quick`
+ * leaves out the puts. `QUORATE_BENCH_MS` is the length of a round (1,500).
  */
 
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -21,15 +20,16 @@ import { connect } from "quorate";
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { HOST, nextPortBase, startQuorate } from "../clusters.ts";
 import { install, ROOT } from "../package/installed.ts";
-import { report, type Row } from "../report.ts";
-import type { Load, Measured } from "./callers.ts";
+import { counted, OURS, Samples, setting } from "../samples.ts";
+import type { Load } from "./callers.ts";
 import { startCallers, type System } from "./systems.ts";
 
-const ROUNDS = 3;
-const ms = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
+const ROUNDS = setting("ROUNDS", 5);
+const ms = setting("MS", 1500);
 const KEYS = 100_000;
 const IS_QUICK = process.argv.includes("--quick");
 
+const samples = new Samples();
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const cleanups: (() => unknown)[] = [];
 
@@ -60,23 +60,19 @@ async function redlock(): Promise<System> {
     await server.prints(/Ready to accept connections/);
     return `${HOST}:${port}`;
   });
-  return untilEnd(startCallers("redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting)));
+  return untilEnd(startCallers("Redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting)));
 }
 
-/** Runs a load on each system in turn, and returns a row for each. The ratio compares the first system's rate with the row's. */
-async function compare(what: string, systems: readonly System[], load: Omit<Load, "ms">): Promise<readonly Row[]> {
-  const rounds = systems.map((): Measured[] => []);
+/** Runs a load on each system in turn. */
+async function compare(who: string, systems: readonly System[], load: Omit<Load, "ms">): Promise<void> {
   for (let round = 0; round < ROUNDS; round++) {
-    for (const [index, system] of systems.entries()) rounds[index]!.push(await system.run({ ...load, ms }));
+    for (const { name, run } of systems) {
+      const { perSecond, clientUs, longestMs } = await run({ ...load, ms });
+      samples.add(name, `${load.call}s, ${who}`, perSecond, "/s");
+      samples.addDetail(name, `client's CPU time per ${load.call}, ${who}`, clientUs, "µs");
+      if (load.name === "hot") samples.add(name, `longest wait, ${who}`, longestMs, "ms");
+    }
   }
-  const medians = rounds.map((all) => all.toSorted((a, b) => a.perSecond - b.perSecond)[ROUNDS >> 1]!);
-  return medians.map(({ perSecond, clientUs }, index) => ({
-    load: what,
-    system: systems[index]!.name,
-    "per s": Math.round(perSecond),
-    "Quorate's ratio": (medians[0]!.perSecond / perSecond).toFixed(2),
-    "client µs": Math.round(clientUs),
-  }));
 }
 
 /** Stores the keys that an application might keep under its lock's name. */
@@ -89,29 +85,36 @@ async function fill({ addresses }: System): Promise<void> {
   }
 }
 
+/** Stores the same keys as {@link fill} on each Redis server. */
+function fillRedis({ addresses }: System): void {
+  const script = `for n = 0, ${KEYS - 1} do redis.call("set", "invoices/" .. n, "paid") end`;
+  for (const address of addresses) {
+    execFileSync(peerFile("redis", "env/bin/redis-cli"), ["-e", "-u", `redis://${address}`, "eval", script, "0"]);
+  }
+}
+
 try {
-  const ours = await quorate("quorate", ROOT);
+  const ours = await quorate(OURS, ROOT);
   const checkouts = OTHER_CHECKOUT === undefined ? [ours] : [ours, await quorate("beside", OTHER_CHECKOUT)];
-  const all = [...checkouts, await redlock()];
+  const peer = await redlock();
+  const all = [...checkouts, peer];
   // Node optimises a function only after thousands of calls, so our servers and our client need about half a minute to reach their speed.
   for (const system of all) {
     for (const call of ["put", "lock"] as const) {
       for (const callers of [64, 8, 2]) await system.run({ call, callers, ms: 3 * ms });
     }
   }
-  const rows = [
-    ...(await compare("64 callers, separate names", all, { call: "lock", callers: 64 })),
-    ...(await compare("one caller", all, { call: "lock", callers: 1, name: "invoices" })),
-  ];
+  await compare("one caller", all, { call: "lock", callers: 1, name: "invoices" });
+  await compare("64 callers with separate locks", all, { call: "lock", callers: 64 });
+  for (const system of all) await system.run({ call: "lock", callers: 8, name: "hot", ms: 3 * ms });
+  await compare("8 callers of one lock", all, { call: "lock", callers: 8, name: "hot" });
   if (!IS_QUICK) {
-    for (const system of checkouts) await system.run({ call: "lock", callers: 8, name: "hot", ms: 3 * ms });
-    rows.push(...(await compare("8 callers of one name", checkouts, { call: "lock", callers: 8, name: "hot" })));
-    rows.push(...(await compare("puts, 64 callers", checkouts, { call: "put", callers: 64 })));
-    rows.push(...(await compare("puts, one caller", checkouts, { call: "put", callers: 1 })));
-    await fill(ours);
-    rows.push(...(await compare("one caller, 100,000 keys", [ours], { call: "lock", callers: 1, name: "invoices" })));
+    for (const callers of [1, 64]) await compare(counted(callers, "caller"), checkouts, { call: "put", callers });
   }
-  report("locks taken and released, three servers, synced writes", rows);
+  for (const system of checkouts) await fill(system);
+  fillRedis(peer);
+  await compare(`one caller, beside ${counted(KEYS, "key")}`, all, { call: "lock", callers: 1, name: "invoices" });
+  samples.print("locks taken and released, three servers, synced writes");
 } finally {
   await Promise.all(cleanups.map((cleanup) => cleanup()));
   rmSync(scratch, { recursive: true });

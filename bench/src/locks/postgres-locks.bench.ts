@@ -5,10 +5,10 @@
  *     npm run bench -w bench -- postgres-locks [--quick]
  *
  * It needs `npm run peers -- debian verrou`. `--quick` leaves out the idle instance, which takes three minutes.
- * `QUORATE_BENCH_MS` is the length of a round (2,000).
+ * `QUORATE_BENCH_MS` is the length of a round (1,500).
  */
 
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -19,67 +19,37 @@ import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import type { Quorate } from "quorate";
 
+import { cpuSecondsWithChildren } from "../clusters.ts";
+import { figure } from "../figures.ts";
 import { install, ROOT } from "../package/installed.ts";
 import { report, type Row } from "../report.ts";
-import type { Load, Measured } from "./callers.ts";
+import { OURS, Samples, setting } from "../samples.ts";
+import type { Load } from "./callers.ts";
 import { startCallers, type System } from "./systems.ts";
 
-const ROUNDS = 5;
+const ROUNDS = setting("ROUNDS", 5);
 const IDLE_SECONDS = 60;
-const ms = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
+const ms = setting("MS", 1500);
 
 const project = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const server = new PostgresServer();
 const pooler = new PgBouncer(server);
 const systems: System[] = [];
+const samples = new Samples();
 
-/** Returns the processor time of a process and its descendants, including those that have ended, in microseconds. */
-function processorUs(pid: number): number {
-  try {
-    const ticks = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ").slice(11, 15);
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean);
-    return [...ticks.map((each) => 10_000 * Number(each)), ...children.map((each) => processorUs(Number(each)))].reduce(
-      (a, b) => a + b,
-    );
-  } catch {
-    // The process has just ended.
-    return 0;
-  }
-}
-
-function spread(samples: readonly number[], digits = 0): string {
-  const sorted = samples.toSorted((a, b) => a - b).map((sample) => sample.toFixed(digits));
-  return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;
-}
-
-async function compare(what: string, load: Pick<Load, "callers" | "name">): Promise<readonly Row[]> {
-  const rounds = systems.map((): (Measured & { readonly totalUs: number })[] => []);
-  for (const system of systems) await system.run({ ...load, call: "lock", ms: 5 * ms });
+async function compare(who: string, load: Pick<Load, "callers" | "name">): Promise<void> {
+  for (const { run } of systems) await run({ ...load, call: "lock", ms: 5 * ms });
   for (let round = 0; round < ROUNDS; round++) {
-    for (const [index, system] of systems.entries()) {
-      const before = processorUs(server.pid!);
-      const measured = await system.run({ ...load, call: "lock", ms });
-      rounds[index]!.push({
-        ...measured,
-        totalUs: measured.clientUs + (processorUs(server.pid!) - before) / measured.calls,
-      });
+    for (const { name, run } of systems) {
+      const before = cpuSecondsWithChildren(server.pid!);
+      const { perSecond, clientUs, calls, longestMs } = await run({ ...load, call: "lock", ms });
+      const databaseUs = (1e6 * (cpuSecondsWithChildren(server.pid!) - before)) / calls;
+      samples.add(name, `locks, ${who}`, perSecond, "/s");
+      samples.add(name, `CPU time per lock, ${who}`, clientUs + databaseUs, "µs");
+      samples.addDetail(name, `client's CPU time per lock, ${who}`, clientUs, "µs");
+      if (load.name === "hot") samples.add(name, `longest wait, ${who}`, longestMs, "ms");
     }
   }
-  return rounds.map((own, index) => ({
-    load: what,
-    system: systems[index]!.name,
-    "per s": spread(own.map(({ perSecond }) => perSecond)),
-    "client µs": spread(own.map(({ clientUs }) => clientUs)),
-    "total µs": spread(own.map(({ totalUs }) => totalUs)),
-    "to verrou's": spread(
-      own.map(({ totalUs }, round) => totalUs / rounds[1]![round]!.totalUs),
-      2,
-    ),
-    "longest call to median": spread(
-      own.map(({ longestToMedian }) => longestToMedian),
-      1,
-    ),
-  }));
 }
 
 /** Counts the messages that an idle instance sends, in the server's log. Then it measures how soon the instance reacts. */
@@ -117,8 +87,8 @@ async function idle(way: string, address: string): Promise<Row> {
   return {
     way,
     "statements per s": perSecond.toFixed(2),
-    "flag ms": spread(flags),
-    "takeover ms": spread(await Promise.all(takeovers)),
+    flag: figure(flags, "ms"),
+    takeover: figure(await Promise.all(takeovers), "ms"),
   };
 }
 
@@ -128,14 +98,13 @@ try {
   await server.start();
   const address = await server.addDatabase("app");
   systems.push(
-    startCallers("quorate", "quorate", project, [address]),
+    startCallers(OURS, "quorate", project, [address]),
     startCallers("verrou", "verrou", peerFile("verrou", "."), [address]),
   );
-  report("locks taken and released on PostgreSQL", [
-    ...(await compare("16 callers, separate names", { callers: 16 })),
-    ...(await compare("one caller", { callers: 1 })),
-    ...(await compare("16 callers of one name", { callers: 16, name: "hot" })),
-  ]);
+  await compare("16 callers with separate locks", { callers: 16 });
+  await compare("one caller", { callers: 1 });
+  await compare("16 callers of one lock", { callers: 16, name: "hot" });
+  samples.print("locks taken and released on PostgreSQL");
   for (const system of systems) system.stop();
   if (!process.argv.includes("--quick")) {
     await server.configure("log_statement", "all");

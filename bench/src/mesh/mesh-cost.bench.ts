@@ -6,10 +6,10 @@
  * - the processor time of one increment, summed over 24 members that each write ten times a second, and how long a write
  *   then takes to arrive.
  *
- * `--peer DIRECTORY` also measures the mesh of another checkout, which must be built. `--only memory` and `--only cpu`
+ * `--beside` also measures the mesh of another checkout, which must be built. `--only memory` and `--only cpu`
  * run one part, and `--quick` makes both smaller. Redis is installed on first use.
  *
- *     npm run bench -w bench -- mesh-cost --peer /path/to/earlier/checkout
+ *     npm run bench -w bench -- mesh-cost [--beside DIR]
  */
 
 import { execFileSync, fork } from "node:child_process";
@@ -17,31 +17,31 @@ import fs from "node:fs";
 import os from "node:os";
 import { createRequire } from "node:module";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { percentile, report } from "../report.ts";
+import { CHECKOUTS } from "../package/installed.ts";
+import { percentile } from "../report.ts";
+import { Samples, setting } from "../samples.ts";
 import type { Commands, Filling } from "./mesh-member.ts";
 
 const { values: flags } = parseArgs({
   strict: false,
-  options: { peer: { type: "string" }, only: { type: "string" }, quick: { type: "boolean" } },
+  options: { only: { type: "string" }, quick: { type: "boolean" } },
 });
 const KEYS = flags.quick ? 10_000 : 100_000;
 const MEMBERS = flags.quick ? 6 : 24;
 /** The increments of each member: first to warm the compiler up and to let the broadcast tree settle, then measured. */
 const [WARM_UP, MEASURED] = flags.quick ? [10, 20] : [100, 100];
 const VALUE = "x".repeat(100);
+const ROUNDS = setting("ROUNDS", 3);
 
-const own = fileURLToPath(import.meta.resolve("quorate/mesh"));
-const modules = new Map([["this checkout", own]]);
-if (typeof flags.peer === "string") {
-  modules.set("peer", createRequire(path.resolve(flags.peer, "package.json")).resolve("quorate/mesh"));
-}
+const modules = CHECKOUTS.map(
+  ([name, checkout]) => [name, createRequire(path.join(checkout, "package.json")).resolve("quorate/mesh")] as const,
+);
 
 class Member {
   private readonly child;
@@ -125,37 +125,32 @@ async function incrementCost(module: string): Promise<{ cpuMs: number; latencies
   return { cpuMs: usedMs.reduce((sum, ms) => sum + ms) / (MEMBERS * MEASURED), latenciesMs };
 }
 
-if (flags.only !== "cpu") {
-  installPeer("redis");
-  const rows = [];
-  for (const type of ["counters", "expiring counters", "registers"] as const) {
-    const redis = await redisBytes(type);
-    for (const [mesh, module] of modules) {
-      const { bytes, pauseMs } = await meshMemory(module, type);
-      const [MB, redisMB] = [(bytes / 1e6).toFixed(1), (redis / 1e6).toFixed(1)];
-      rows.push({
-        mesh,
-        type,
-        MB,
-        "Redis MB": redisMB,
-        ratio: (bytes / redis).toFixed(1),
-        "pause at join, ms": Math.round(pauseMs),
-      });
-    }
+const samples = new Samples();
+
+async function compareMemory(type: Filling): Promise<void> {
+  const keys = `${KEYS.toLocaleString("en")} ${type}`;
+  for (const [name, module] of modules) {
+    const { bytes, pauseMs } = await meshMemory(module, type);
+    samples.add(name, `memory for ${keys}`, bytes / 1e6, "MB");
+    samples.addDetail(name, `longest pause of a new member, ${keys}`, pauseMs, "ms");
   }
-  report(`Memory of a member with ${KEYS} keys`, rows);
+  samples.add("Redis", `memory for ${keys}`, (await redisBytes(type)) / 1e6, "MB");
 }
 
-if (flags.only !== "memory") {
-  const results = [];
-  for (const [mesh, module] of modules) results.push({ mesh, ...(await incrementCost(module)) });
-  const baseMs = results.at(-1)!.cpuMs;
-  const rows = results.map(({ mesh, cpuMs, latenciesMs }) => ({
-    mesh,
-    "processor ms": cpuMs.toFixed(2),
-    ratio: (cpuMs / baseMs).toFixed(2),
-    "median latency, ms": percentile(latenciesMs, 0.5),
-    "p99 latency, ms": percentile(latenciesMs, 0.99),
-  }));
-  report(`One increment among ${MEMBERS} members`, rows);
+async function compareIncrements(): Promise<void> {
+  for (const [name, module] of modules) {
+    const { cpuMs, latenciesMs } = await incrementCost(module);
+    samples.addDetail(name, `CPU time of an increment, ${MEMBERS} members`, cpuMs, "ms");
+    samples.addDetail(name, "median delay of a write", percentile(latenciesMs, 0.5), "ms");
+    samples.addDetail(name, "p99 delay of a write", percentile(latenciesMs, 0.99), "ms");
+  }
 }
+
+installPeer("redis");
+for (let round = 0; round < ROUNDS; round++) {
+  if (flags.only !== "cpu") {
+    for (const type of ["counters", "expiring counters", "registers"] as const) await compareMemory(type);
+  }
+  if (flags.only !== "memory") await compareIncrements();
+}
+samples.print("The cost of shared data in the mesh");

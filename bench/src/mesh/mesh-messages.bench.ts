@@ -19,7 +19,8 @@ import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { percentile, report } from "../report.ts";
+import { percentile } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 import { closeAll, cpuMsOf, meshOf } from "./local-mesh.ts";
 
 const { values: flags } = parseArgs({
@@ -32,7 +33,7 @@ const RATES = String(flags.rates ?? (flags.quick ? "200" : "5,40,200,500"))
 const SIZES = String(flags.members ?? "3,12")
   .split(",")
   .map(Number);
-const [ROUNDS, ROUND_MS] = flags.quick ? [1, 300] : [5, 3000];
+const [ROUNDS, ROUND_MS] = flags.quick ? [1, 300] : [setting("ROUNDS", 5), setting("MS", 1000)];
 const PADDING = "x".repeat(56);
 
 interface Message {
@@ -119,38 +120,22 @@ async function round(bus: Bus, rate: number): Promise<{ us: number; medianMs: nu
 }
 
 for (const peer of ["redis", "redis-adapter"]) installPeer(peer);
-const rows = [];
+const samples = new Samples();
 for (const size of SIZES) {
-  const buses = [await meshBus(size), await redisBus(size)];
+  const buses = Object.entries({ [OURS]: await meshBus(size), Redis: await redisBus(size) });
   // These rounds warm the compiler up.
-  for (const bus of buses) await round(bus, 200);
+  for (const [, bus] of buses) for (let i = 0; i < 3; i++) await round(bus, 200);
   for (const rate of RATES) {
-    const results = buses.map(() => [] as Awaited<ReturnType<typeof round>>[]);
-    for (let i = 0; i < ROUNDS; i++) for (const [at, bus] of buses.entries()) results[at]!.push(await round(bus, rate));
-    const median = (at: number, field: "us" | "medianMs" | "p99Ms"): number =>
-      percentile(
-        Float64Array.from(results[at]!, (result) => result[field]),
-        0.5,
-      );
-    /** The median and the range of the rounds' ratios. */
-    const ratio = (field: "us" | "medianMs"): string => {
-      const ratios = Float64Array.from(results[0]!, (result, i) => result[field] / results[1]![i]![field]);
-      const [middle, least, most] = [0.5, 0, 1].map((share) => percentile(ratios, share).toFixed(2));
-      return `${middle} (${least} to ${most})`;
-    };
-    rows.push({
-      members: size,
-      "messages/s of each": rate,
-      µs: Math.round(median(0, "us")),
-      "Redis µs": Math.round(median(1, "us")),
-      "processor ratio": ratio("us"),
-      "delay ms": median(0, "medianMs").toFixed(2),
-      "Redis delay ms": median(1, "medianMs").toFixed(2),
-      "delay ratio": ratio("medianMs"),
-      "p99 ms": median(0, "p99Ms").toFixed(1),
-      "Redis p99 ms": median(1, "p99Ms").toFixed(1),
-    });
+    const load = `${size} members that each publish ${rate} /s`;
+    for (let i = 0; i < ROUNDS; i++) {
+      for (const [name, bus] of buses) {
+        const { us, medianMs, p99Ms } = await round(bus, rate);
+        samples.add(name, `CPU time per message, ${load}`, us, "µs");
+        samples.add(name, `median delay, ${load}`, medianMs, "ms");
+        samples.addDetail(name, `p99 delay, ${load}`, p99Ms, "ms");
+      }
+    }
   }
-  for (const bus of buses) await bus.close();
+  for (const [, bus] of buses) await bus.close();
 }
-report("One delivered message", rows);
+samples.print("One delivered message");

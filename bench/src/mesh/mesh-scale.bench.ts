@@ -85,7 +85,7 @@ const results = [];
 for (const size of SIZES) results.push(await measure(size));
 const baseMs = results[0]!.idleMs;
 report(
-  "The cost of a member (target: at rest among 250, at most 1.5 times that among 12)",
+  "The cost of a member",
   results.map(({ size, sockets, idleMs, writeMs, delaysMs, fewMs, allMs }) => ({
     members: size,
     sockets: Math.round(sockets),

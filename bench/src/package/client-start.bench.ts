@@ -1,8 +1,8 @@
 /**
- * Measures how much processor time and memory it adds to an empty Node process to import the client and make one
+ * Measures how much processor time and memory a Node process needs to start, import the client and make one
  * request. Every command-line tool and serverless function that uses Quorate pays this price at each start.
  *
- *     npm run bench -w bench -- client-start [--peer BUILT_CHECKOUT] [--rounds 31]
+ *     npm run bench -w bench -- client-start [--beside DIR]
  *
  * The floor is the same request made with nothing but `node:http2`. The programs take turns, so that a change in the
  * machine's load affects them all alike.
@@ -12,23 +12,20 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { parseArgs } from "node:util";
 
 import { Cluster } from "quorate/testing";
 
-import { report } from "../report.ts";
-import { install, ROOT } from "./installed.ts";
+import { Samples, setting } from "../samples.ts";
+import { CHECKOUTS, install } from "./installed.ts";
 
-const { values } = parseArgs({
-  options: { peer: { type: "string" }, rounds: { type: "string", default: "31" }, json: { type: "boolean" } },
-});
+const ROUNDS = setting("ROUNDS", 7);
 
 const CLIENT = `import { connect } from "quorate";
 await connect(process.argv[2]).get("k");`;
 const FLOOR = String.raw`const session = process.getBuiltinModule("node:http2").connect("http://" + process.argv[2]);
 const call = session.request({ ":method": "POST", ":path": "/etcdserverpb.KV/Range", "content-type": "application/grpc" });
 await new Promise((resolve) => call.on("close", resolve).resume().end(Buffer.from("\0\0\0\0\x03\x0a\x01k")));`;
-/** Prints the process's costs. It avoids `console.log`, which would load Node's streams into the empty process too. */
+/** Prints the process's costs. It avoids `console.log`, which would load Node's streams and so add to them. */
 const PRINT_COSTS = `
 const { user, system } = process.cpuUsage();
 const costs = { ms: (user + system) / 1000, mb: process.memoryUsage.rss() / 2 ** 20 };
@@ -43,7 +40,6 @@ interface Costs {
 interface Subject {
   readonly name: string;
   readonly directory: string;
-  readonly samples: Costs[];
 }
 
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
@@ -54,37 +50,24 @@ function prepare(name: string, code: string, checkout?: string): Subject {
   mkdirSync(directory);
   writeFileSync(path.join(directory, "main.mjs"), code + PRINT_COSTS);
   if (checkout !== undefined) install(checkout, directory);
-  return { name, directory, samples: [] };
-}
-
-function median({ samples }: Subject, cost: keyof Costs): number {
-  return samples.map((each) => each[cost]).toSorted((a, b) => a - b)[samples.length >> 1]!;
+  return { name, directory };
 }
 
 const cluster = await Cluster.start({ nodes: 1 });
 try {
-  const empty = prepare("empty", "");
-  const subjects = [prepare("floor", FLOOR), prepare("quorate", CLIENT, ROOT)];
-  // npm runs scripts in the workspace's folder, and names the user's own folder in INIT_CWD.
-  const peer = values.peer && prepare("peer", CLIENT, path.resolve(process.env["INIT_CWD"] ?? ".", values.peer));
-  if (peer) subjects.push(peer);
-  for (let round = 0; round < Number(values.rounds); round++) {
-    for (const { directory, samples } of [empty, ...subjects]) {
+  const subjects = [...CHECKOUTS.map(([name, checkout]) => prepare(name, CLIENT, checkout)), prepare("floor", FLOOR)];
+  const samples = new Samples();
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const { name, directory } of subjects) {
       const args = ["main.mjs", cluster.endpoints[0]!];
-      samples.push(JSON.parse(execFileSync(process.execPath, args, { cwd: directory, encoding: "utf8" })) as Costs);
+      const { ms, mb } = JSON.parse(
+        execFileSync(process.execPath, args, { cwd: directory, encoding: "utf8" }),
+      ) as Costs;
+      samples.add(name, "CPU time of a process that makes one request", ms, "ms");
+      samples.add(name, "memory of a process that makes one request", mb, "MB");
     }
   }
-  const added = (subject: Subject, cost: keyof Costs): number => median(subject, cost) - median(empty, cost);
-  const ratio = (subject: Subject, cost: keyof Costs): string =>
-    peer ? (added(subject, cost) / added(peer, cost)).toFixed(2) : "";
-  const rows = subjects.map((subject) => ({
-    program: subject.name,
-    "added CPU ms": added(subject, "ms").toFixed(1),
-    "added MB": added(subject, "mb").toFixed(1),
-    "CPU ratio": ratio(subject, "ms"),
-    "memory ratio": ratio(subject, "mb"),
-  }));
-  report("Importing the client and making one request", rows);
+  samples.print("Importing the client and making one request");
 } finally {
   await cluster.close();
   rmSync(scratch, { recursive: true });

@@ -14,14 +14,13 @@ import path from "node:path";
 
 import { run } from "@quorate/testkit/programs";
 
-import { OTHER_CHECKOUT } from "../beside.ts";
 import { type Cluster, clusterOf, cpuSeconds, HOST, launchNodes, startEtcd } from "../clusters.ts";
 import { firstWrite } from "../etcd/first-write.ts";
-import { percentile, report } from "../report.ts";
-import { install, ROOT } from "./installed.ts";
+import { OURS, Samples, setting } from "../samples.ts";
+import { CHECKOUTS, install } from "./installed.ts";
 
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
-const MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
+const ROUNDS = setting("ROUNDS", 3);
+const MS = setting("MS", 4000);
 
 const CLIENT = `import { connect } from "quorate";
 const q = connect(process.argv[2]);
@@ -32,10 +31,11 @@ console.log(writes);
 await q.close();`;
 
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
-const client = path.join(scratch, "quorate", "client.mjs");
+const client = path.join(scratch, OURS, "client.mjs");
 
-/** Resolves to the number of writes, and to the processor time in milliseconds that the servers took for each. */
-async function measure(cluster: Cluster, round: number): Promise<readonly [writes: number, cpuMs: number]> {
+const samples = new Samples();
+
+async function measure(cluster: Cluster, round: number): Promise<void> {
   try {
     await cluster.ready;
     await firstWrite(cluster.ports);
@@ -44,39 +44,24 @@ async function measure(cluster: Cluster, round: number): Promise<readonly [write
     const before = cpuSeconds(cluster.pids());
     const { status, stdout, stderr } = await run(process.execPath, [client, `${HOST}:${port}`], "", MS + 30_000);
     if (status !== 0) throw new Error(stderr);
-    return [Number(stdout), (1000 * (cpuSeconds(cluster.pids()) - before)) / Number(stdout)];
+    const [writes, cpuMs] = [Number(stdout), 1000 * (cpuSeconds(cluster.pids()) - before)];
+    samples.add(cluster.name, `\`q.put\`, one caller, first ${MS / 1000} s of a cluster`, (1000 * writes) / MS, "/s");
+    samples.addDetail(cluster.name, "servers' CPU time per write", cpuMs / writes, "ms");
   } finally {
     await cluster.stop();
   }
 }
 
-function subjectOf(name: string, start: () => Cluster) {
-  return { name, start, writes: new Float64Array(ROUNDS), cpuMs: new Float64Array(ROUNDS) };
-}
-
 try {
-  const checkouts = { quorate: ROOT, ...(OTHER_CHECKOUT && { "other checkout": OTHER_CHECKOUT }) };
-  const subjects = Object.entries(checkouts).map(([name, checkout]) => {
+  const starts = CHECKOUTS.map(([name, checkout]) => {
     const program = install(checkout, path.join(scratch, name));
-    return subjectOf(name, () => clusterOf(launchNodes({ program }), name));
+    return () => clusterOf(launchNodes({ program }), name);
   });
-  const etcd = subjectOf("etcd", startEtcd);
-  subjects.push(etcd);
   writeFileSync(client, CLIENT);
   for (let round = 0; round < ROUNDS; round++) {
-    for (const { start, writes, cpuMs } of subjects) [writes[round], cpuMs[round]] = await measure(start(), round);
+    for (const start of [...starts, startEtcd]) await measure(start(), round);
   }
-  const rateOf = (writes: number): number => Math.round((1000 * writes) / MS);
-  report(
-    `One caller's writes in the first ${MS / 1000} s of a new cluster (median of ${ROUNDS} rounds)`,
-    subjects.map(({ name, writes, cpuMs }) => ({
-      server: name,
-      "per s": rateOf(percentile(writes, 0.5)),
-      range: `${rateOf(Math.min(...writes))} to ${rateOf(Math.max(...writes))}`,
-      "to etcd": (percentile(writes, 0.5) / percentile(etcd.writes, 0.5)).toFixed(2),
-      "servers' CPU ms per write": percentile(cpuMs, 0.5).toFixed(2),
-    })),
-  );
+  samples.print("One caller's writes to a new cluster");
 } finally {
   rmSync(scratch, { recursive: true });
 }

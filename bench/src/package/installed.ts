@@ -5,8 +5,17 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { OTHER_CHECKOUT } from "../beside.ts";
+import { OURS } from "../samples.ts";
+
 /** The root of this checkout. */
 export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
+
+/** The checkouts to measure, each with its name in the results: this one, and the one that `--beside` names. */
+export const CHECKOUTS: readonly (readonly [name: string, directory: string])[] = Object.entries({
+  [OURS]: ROOT,
+  ...(OTHER_CHECKOUT && { beside: OTHER_CHECKOUT }),
+});
 
 /** Packs a built checkout, and installs the package in a new project in `directory`. Returns the path of its command. */
 export function install(checkout: string, directory: string): string {

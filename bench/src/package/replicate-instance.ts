@@ -34,7 +34,7 @@ interface State {
   scribble: string;
 }
 
-/** The part of `quorate/node` that all compared builds have. */
+/** The part of `quorate/node` that this program uses. */
 interface Library {
   readonly Node: new (options: object) => {
     replicate(name: string, machine: object): { execute(command: Command): Promise<unknown> };

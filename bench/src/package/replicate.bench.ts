@@ -1,12 +1,11 @@
 /**
  * Measures `replicate` on three processes with synced writes. Needs Linux.
  *
- * - `callers`: the throughput of three callers on three instances, divided by their throughput on one instance. Target:
- *   0.8.
- * - `queue`: the time for `push` and `shift` on 10,000 items, divided by the time on 10 items. Target: 2.
+ * - `callers`: the throughput of three callers on three instances, divided by their throughput on one instance.
+ * - `queue`: the time for `push` and `shift` on 10,000 items, divided by the time on 10 items.
  * - `pause`: the longest time for which any instance's event loop is blocked. The state is 100 MB in a million records
  *   (`QUORATE_BENCH_MB` sets another size). Two instances write checkpoints, while the third restarts and receives a
- *   snapshot. Target: a fiftieth of the result at commit cd641fb8.
+ *   snapshot.
  *
  *     npm run bench -w bench -- replicate [--only callers|queue|pause] [--quick] [--beside CHECKOUT]
  */

@@ -3,6 +3,8 @@
  * same story on real sockets, without the simulator and without faults. The programs are in `tests/services`.
  *
  *     npm run bench -w bench -- simulate-postgres
+ *
+ * `QUORATE_BENCH_SEEDS` is the number of seeds in a round (100).
  */
 
 import { execFile } from "node:child_process";
@@ -14,7 +16,7 @@ import { promisify } from "node:util";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 
-import { report } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 
 interface Rate {
   readonly perSecond: number;
@@ -23,8 +25,8 @@ interface Rate {
 }
 
 const ROOT = path.resolve(import.meta.dirname, "../../..");
-const SEEDS = 100;
-const ROUNDS = 3;
+const SEEDS = setting("SEEDS", 100);
+const ROUNDS = setting("ROUNDS", 3);
 
 const postgres = new PostgresServer();
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-bench-"));
@@ -41,23 +43,16 @@ try {
   fs.symlinkSync(peerFile("services", "node_modules"), path.join(project, "node_modules"));
   fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(directory, "node_modules"));
   await postgres.start(["fsync=off"]);
-  const rounds: Record<string, number>[] = [];
-  for (let i = 0; i < ROUNDS; i++) {
-    const [simulated, real] = [await rateOf("rate.js"), await rateOf("real-rate.js")];
-    rounds.push({
-      "seeds a second": simulated.perSecond,
-      "real runs a second": real.perSecond,
-      ratio: simulated.perSecond / real.perSecond,
-      "Node's processor time for a seed, ms": simulated.cpuMs,
-      "Node's processor time for a real run, ms": real.cpuMs,
-      [`seeds of ${SEEDS} that repeat`]: simulated.repeated!,
-    });
+  const samples = new Samples();
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [name, program] of Object.entries({ [OURS]: "rate.js", floor: "real-rate.js" })) {
+      const { perSecond, cpuMs, repeated } = await rateOf(program);
+      samples.add(name, "test runs of an Express shop on PostgreSQL", perSecond, "/s");
+      samples.addDetail(name, "Node's CPU time per run", cpuMs, "ms");
+      if (repeated !== undefined) samples.addDetail(name, "seeds that do not repeat", SEEDS - repeated, "seeds");
+    }
   }
-  const rows = Object.keys(rounds[0]!).map((metric) => {
-    const values = rounds.map((round) => Number(round[metric]!.toPrecision(3))).toSorted((a, b) => a - b);
-    return { metric, median: values[ROUNDS >> 1]!, range: `${values[0]} to ${values.at(-1)}` };
-  });
-  report("An Express shop on PostgreSQL", rows);
+  samples.print("An Express shop on PostgreSQL");
 } finally {
   await postgres.remove();
   fs.rmSync(directory, { recursive: true });

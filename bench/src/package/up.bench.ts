@@ -11,13 +11,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { OTHER_CHECKOUT } from "../beside.ts";
 import { hasEtcd, nextPortBase, startEtcd } from "../clusters.ts";
 import { firstWrite } from "../etcd/first-write.ts";
-import { percentile, report } from "../report.ts";
-import { install, ROOT } from "./installed.ts";
+import { Samples, setting } from "../samples.ts";
+import { CHECKOUTS, install } from "./installed.ts";
 
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 11);
+const ROUNDS = setting("ROUNDS", 5);
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 
 async function timeUp(command: string): Promise<number> {
@@ -40,30 +39,17 @@ async function timeEtcd(): Promise<number> {
   return ms;
 }
 
-function subjectOf(name: string, time: () => Promise<number>) {
-  return { name, time, samples: new Float64Array(ROUNDS) };
-}
-
 try {
-  const checkouts = { quorate: ROOT, ...(OTHER_CHECKOUT && { "other checkout": OTHER_CHECKOUT }) };
-  const subjects = Object.entries(checkouts).map(([name, checkout]) => {
+  const subjects = CHECKOUTS.map(([name, checkout]) => {
     const command = install(checkout, path.join(scratch, name));
-    return subjectOf(name, () => timeUp(command));
+    return { name, time: () => timeUp(command) };
   });
-  if (hasEtcd()) subjects.push(subjectOf("etcd", timeEtcd));
+  if (hasEtcd()) subjects.push({ name: "etcd", time: timeEtcd });
+  const samples = new Samples();
   for (let round = 0; round < ROUNDS; round++) {
-    for (const { time, samples } of subjects) samples[round] = await time();
+    for (const { name, time } of subjects) samples.add(name, "first write after a cold start", await time(), "ms");
   }
-  const ownMs = percentile(subjects[0]!.samples, 0.5);
-  report(
-    `From the start of three servers to the first write, in ${ROUNDS} rounds`,
-    subjects.map(({ name, samples }) => ({
-      server: name,
-      "median ms": Math.round(percentile(samples, 0.5)),
-      range: `${Math.round(Math.min(...samples))} to ${Math.round(Math.max(...samples))}`,
-      "quorate takes": (ownMs / percentile(samples, 0.5)).toFixed(2),
-    })),
-  );
+  samples.print("Three new servers");
 } finally {
   rmSync(scratch, { recursive: true });
 }

@@ -4,9 +4,9 @@
  *
  *     npm run bench -w bench -- serf
  *
- * Each program forms a cluster of five agents with its default settings, and both clusters run at the same time.
+ * In each round, each program forms a new cluster of five agents with its default settings. Both clusters run at the same time.
  * The processor time is reported twice: for the first 20 s after the joins, and for the time after that, whose length
- * is `QUORATE_BENCH_MS` (20,000).
+ * is `QUORATE_BENCH_MS` (15,000).
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -16,12 +16,15 @@ import { COMMAND } from "@quorate/testkit/node-process";
 import { Program } from "@quorate/testkit/programs";
 
 import { cpuSeconds, residentMegabytes } from "../clusters.ts";
-import { percentile, report } from "../report.ts";
+import { median } from "../figures.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 
 const AGENTS = 5;
-const MEASURED_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 20_000);
+const ROUNDS = setting("ROUNDS", 3);
+const MEASURED_MS = setting("MS", 15_000);
 /** By then the gossip about the joins has died down, and V8 has made the two full collections that follow a start. */
 const SETTLING_MS = 20_000;
+const samples = new Samples();
 const agents: Program[] = [];
 
 /** Starts a cluster of agents with the given command, and returns their process ids. */
@@ -42,28 +45,25 @@ async function startCluster(program: string, ...args: readonly string[]): Promis
   return agents.slice(-AGENTS).map(({ pid }) => pid);
 }
 
-/** Waits, and returns what the average agent of each cluster has used meanwhile. */
-async function percentOfCore(clusters: readonly (readonly number[])[], ms: number): Promise<readonly string[]> {
-  const before = clusters.map((pids) => cpuSeconds(pids));
-  await pause(ms);
-  return clusters.map((pids, i) => ((100 * (cpuSeconds(pids) - before[i]!)) / AGENTS / (ms / 1000)).toFixed(2));
+/** Watches a new cluster, and records the share of one core that its average agent uses, and an agent's memory. */
+async function watch(name: string, pids: readonly number[]): Promise<void> {
+  const percentOfCore = async (ms: number): Promise<number> => {
+    const before = cpuSeconds(pids);
+    await pause(ms);
+    return (100 * (cpuSeconds(pids) - before)) / AGENTS / (ms / 1000);
+  };
+  samples.add(name, "CPU use of an idle agent, first 20 s", await percentOfCore(SETTLING_MS), "%");
+  samples.add(name, "CPU use of an idle agent, later", await percentOfCore(MEASURED_MS), "%");
+  samples.add(name, "memory of an idle agent", median(residentMegabytes(pids)), "MB");
 }
 
-try {
-  const clusters = {
-    quorate: await startCluster(process.execPath, COMMAND, "agent"),
-    serf: await startCluster("serf", "agent"),
-  };
-  const groups = Object.values(clusters);
-  const settling = await percentOfCore(groups, SETTLING_MS);
-  const idle = await percentOfCore(groups, MEASURED_MS);
-  const rows = Object.entries(clusters).map(([agent, pids], i) => ({
-    agent,
-    MB: percentile(Float64Array.from(residentMegabytes(pids)), 0.5),
-    "% of a core at first": settling[i]!,
-    "% of a core": idle[i]!,
-  }));
-  report(`One idle agent in a cluster of ${AGENTS}`, rows);
-} finally {
-  await Promise.all(agents.map((agent) => agent.killed()));
+for (let round = 0; round < ROUNDS; round++) {
+  try {
+    const ours = await startCluster(process.execPath, COMMAND, "agent");
+    const theirs = await startCluster("serf", "agent");
+    await Promise.all([watch(OURS, ours), watch("Serf", theirs)]);
+  } finally {
+    await Promise.all(agents.splice(0).map((agent) => agent.killed()));
+  }
 }
+samples.print(`One idle agent in a cluster of ${AGENTS}`);

@@ -1,50 +1,54 @@
 /**
- * Draws the summary as bars that start at "equal": wins go to the right and losses to the left. The axis is
- * logarithmic, so that twice as good and twice as bad are bars of the same length. Labels stand above their bars, to
- * keep the plot narrow enough for a phone.
+ * Draws an overview of the results, with a line for each product and a dot for each of its rows. Wins lie to the right
+ * and losses to the left. The axis is logarithmic, so that twice as good and twice as bad are equally far from a tie.
  */
 
 import { image, text } from "@quorate/specs/chart";
 
-import { advantage, type Result, verdict } from "./results.ts";
+import { advantage } from "../figures.ts";
+import { PRODUCTS } from "./products.ts";
+import type { Result } from "./results.ts";
 
-const WIDTH = 400;
+const WIDTH = 520;
 const MARGIN = 12;
-/** The width that a bar leaves free beyond its end, for its verdict. */
-const VERDICT_WIDTH = 82;
-const LINE = 19;
-const BAR = 13;
+/** The position of a tie, and the length of the axis on each side of it. */
+const [MIDDLE, REACH] = [342, 150];
+/** Larger factors are drawn at the end of the axis, because they would squeeze all other dots together. */
+const LIMIT = 30;
+const TOP = 74;
+const LINE = 28;
+/** A product's dots are spread over this height, so that equal results do not hide each other. */
+const SPREAD = 18;
+
+function xOf(ratio: number): number {
+  return MIDDLE + Math.round(REACH * Math.max(-1, Math.min(1, Math.log(ratio) / Math.log(LIMIT))));
+}
 
 /** Returns the plot as SVG for light and dark pages. */
 export function plot(results: readonly Result[]): string {
-  const ratios = results.flatMap(({ comparisons }) => comparisons.map(advantage));
-  const [low, high] = [Math.min(1 / 2, ...ratios), Math.max(2, ...ratios)];
-  const span = WIDTH - 2 * (MARGIN + VERDICT_WIDTH);
-  const xOf = (ratio: number): number =>
-    Math.round(MARGIN + VERDICT_WIDTH + (span * Math.log(ratio / low)) / Math.log(high / low));
-  const equal = xOf(1);
+  const bottom = TOP + LINE * results.length;
   const body = [
-    text(MARGIN, 24, "How Quorate compares (logarithmic scale)", "title"),
-    text(equal - 8, 24 + LINE, "← worse", "look1 end"),
-    text(equal + 8, 24 + LINE, "better →", "look0"),
+    text(MARGIN, 24, "How Quorate compares: one dot for each measurement", "title"),
+    text(MIDDLE - 24, 47, "← worse", "look1 end"),
+    text(MIDDLE + 24, 47, "better →", "look0"),
+    text(MIDDLE, TOP - 7, "tie", "axis middle"),
+    `<path d="M${MIDDLE} ${TOP}V${bottom}"/>`,
   ];
-  let y = 34 + LINE;
-  for (const { product, peer, comparisons } of results) {
-    body.push(`<path class="grid" d="M${MARGIN} ${y}H${WIDTH - MARGIN}"/>`);
-    body.push(text(MARGIN, (y += LINE), `${product} vs. ${peer}`, "title"));
-    for (const each of comparisons) {
-      const ratio = advantage(each);
-      const end = xOf(ratio);
-      const [look, x, anchor] = ratio >= 1 ? ["look0", end + 6, ""] : ["look1", end - 6, " end"];
-      body.push(text(MARGIN, (y += LINE), each.what, "axis"));
-      y += LINE;
-      body.push(
-        `<rect class="${look}" fill="currentColor" x="${Math.min(equal, end)}" y="${y - BAR + 2}" width="${Math.abs(end - equal)}" height="${BAR}"/>`,
-        `<path d="M${equal} ${y - BAR}v${BAR + 4}"/>`,
-        text(x, y, verdict(ratio), `${look}${anchor}`),
-      );
+  for (const factor of [3, 10, LIMIT]) {
+    for (const x of [xOf(1 / factor), xOf(factor)]) {
+      body.push(text(x, TOP - 7, `${factor === LIMIT ? "≥" : ""}${factor}×`, "axis middle"));
+      body.push(`<path class="grid" d="M${x} ${TOP}V${bottom}"/>`);
     }
-    y += MARGIN;
   }
-  return image("Each product of Quorate compared with its original", WIDTH, y, body);
+  for (const [line, { product, comparisons }] of results.entries()) {
+    const top = TOP + LINE * line;
+    body.push(`<path class="grid" d="M${MARGIN} ${top}H${WIDTH - MARGIN}"/>`);
+    body.push(text(MARGIN, top + LINE / 2 + 4, PRODUCTS[product]!.name, "name"));
+    for (const [index, ratio] of comparisons.map(advantage).entries()) {
+      const y = Math.round(top + (LINE - SPREAD) / 2 + (SPREAD * (index + 0.5)) / comparisons.length);
+      const paint = ratio === 1 ? 'fill="gray"' : `class="${ratio > 1 ? "look0" : "look1"}" fill="currentColor"`;
+      body.push(`<circle cx="${xOf(ratio)}" cy="${y}" r="3.5" ${paint}/>`);
+    }
+  }
+  return image("Each part of Quorate beside what you would use instead", WIDTH, bottom + MARGIN, body);
 }

@@ -1,8 +1,6 @@
 /**
- * Says for each product which benchmarks the summary runs, and which of their rows it shows. Where a benchmark has both
- * a load that suits Quorate and one that does not, the summary shows both.
- *
- * The sizes are chosen so that all products together take about eight minutes on two cores.
+ * Says for each product which benchmarks the summary runs, and which systems it is compared with. The rows are the
+ * measurements that those benchmarks record.
  */
 
 import { execFileSync } from "node:child_process";
@@ -11,170 +9,18 @@ import { fileURLToPath } from "node:url";
 
 import { etcdProgram, peerFile } from "@quorate/testkit/peers/installed";
 
-import type { Comparison } from "./results.ts";
-import { runBenchmark } from "./rows.ts";
-
 export interface Product {
   readonly name: string;
-  /** Returns the name and the installed version of the system that the product is compared with. */
-  readonly peer: () => string;
-  readonly measure: () => readonly Comparison[];
-}
-
-const RATE = { unit: "/s", better: "higher" } as const;
-const MEMORY = { unit: "MB", better: "lower" } as const;
-const CPU_TIME = { unit: "µs", better: "lower" } as const;
-
-function locks(): readonly Comparison[] {
-  const cell = runBenchmark(["locks", "--quick"], { MS: 1500 });
-  const rates = (load: string) => ({
-    ...RATE,
-    ours: cell("per s", { load, system: "quorate" }),
-    theirs: cell("per s", { load, system: "redlock" }),
-  });
-  return [
-    { what: "locks taken and released, 64 callers", ...rates("64 callers, separate names") },
-    { what: "locks taken and released, one caller", ...rates("one caller") },
-  ];
-}
-
-function etcd(): readonly Comparison[] {
-  const cell = runBenchmark(["etcd", "--quick"], { MS: 1000, ROUNDS: 3 });
-  const rates = (clients: number) => ({
-    ...RATE,
-    ours: cell("per s", { clients, server: "quorate" }),
-    theirs: cell("per s", { clients, server: "etcd" }),
-  });
-  const cold = runBenchmark(["first-writes"], { ROUNDS: 3 });
-  return [
-    { what: "writes, 64 clients", ...rates(64) },
-    { what: "writes, one client", ...rates(1) },
-    {
-      what: "writes, one client, first 4 s of a cluster",
-      ...RATE,
-      ours: cold("per s", { server: "quorate" }),
-      theirs: cold("per s", { server: "etcd" }),
-    },
-  ];
-}
-
-function zooKeeper(): readonly Comparison[] {
-  const cell = runBenchmark(["zookeeper", "--quick"], { MS: 2000 });
-  const rates = (connections: number) => ({
-    ...RATE,
-    ours: cell("per s", { connections, server: "quorate" }),
-    theirs: cell("per s", { connections, server: "zookeeper" }),
-  });
-  return [
-    { what: "writes, 64 clients", ...rates(64) },
-    { what: "writes, one client", ...rates(1) },
-  ];
-}
-
-function serf(): readonly Comparison[] {
-  const cell = runBenchmark(["serf"]);
-  const both = (column: string) => ({
-    ours: cell(column, { agent: "quorate" }),
-    theirs: cell(column, { agent: "serf" }),
-  });
-  return [
-    { what: "memory of an idle agent", ...MEMORY, ...both("MB") },
-    { what: "CPU use of an idle agent", unit: "%", better: "lower", ...both("% of a core") },
-  ];
-}
-
-function chubby(): readonly Comparison[] {
-  const cell = runBenchmark(["chubby", "--quick"], { MS: 2000 });
-  // The slower of Quorate's two rows is the one that an application gets from `cell.lock`.
-  const ours = cell("pairs per s", { system: "quorate, opened each time" });
-  return [
-    { what: "locks taken and released, 64 clients", ...RATE, ours, theirs: cell("pairs per s", { system: "etcd" }) },
-  ];
-}
-
-function raft(): readonly Comparison[] {
-  const cell = runBenchmark(["open"], { SCALE: 0.4 });
-  const times = (callers: number) => ({
-    ...CPU_TIME,
-    ours: cell("CPU µs per command", { callers, state: "warm", system: "open" }),
-    theirs: cell("CPU µs per command", { callers, state: "warm", system: "hashicorp/raft" }),
-  });
-  return [
-    { what: "CPU time per command, 64 callers", ...times(64) },
-    { what: "CPU time per command, one caller", ...times(1) },
-  ];
-}
-
-function documents(): readonly Comparison[] {
-  const cell = runBenchmark(["hocuspocus", "--quick"], { ROUNDS: 1 });
-  const [ours, theirs] = [{ server: "one node" }, { server: "Hocuspocus" }];
-  const perEdit = (server: typeof ours): number => 1e6 / cell("edits per CPU s", server);
-  return [
-    { what: "CPU time per edit, 900 editors", ...CPU_TIME, ours: perEdit(ours), theirs: perEdit(theirs) },
-    {
-      what: "memory, 300 open documents",
-      ...MEMORY,
-      ours: cell("MB per process", ours),
-      theirs: cell("MB per process", theirs),
-    },
-  ];
-}
-
-function transactions(): readonly Comparison[] {
-  const cell = runBenchmark(["run-cost"], { MS: 700 });
-  const total = (what: string): number => 1000 * (cell("client ms", { what }) + cell("servers ms", { what }));
-  const what = "CPU time, two databases (prepare and commit)";
-  return [{ what, ...CPU_TIME, ours: total("run"), theirs: total("bare prepares and commits") }];
-}
-
-function mesh(): readonly Comparison[] {
-  const cell = runBenchmark(["mesh-cost", "--only", "memory"]);
-  const sizes = (type: string) => ({ ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) });
-  const message = runBenchmark(["mesh-messages", "--members", "3", "--rates", "200"]);
-  const delays = { ours: message("delay ms", {}), theirs: message("Redis delay ms", {}) };
-  return [
-    { what: "delay of a message, 3 members", unit: "ms", better: "lower", ...delays },
-    { what: "CPU time of a message, 3 members", ...CPU_TIME, ours: message("µs", {}), theirs: message("Redis µs", {}) },
-    { what: "memory for 100,000 counters", ...sizes("counters") },
-    { what: "memory for 100,000 counters with a TTL", ...sizes("expiring counters") },
-    { what: "memory for 100,000 registers", ...sizes("registers") },
-  ];
-}
-
-function crdts(): readonly Comparison[] {
-  const text = runBenchmark(["crdt", "--quick", "--only", "remote"]);
-  const list = runBenchmark(["catch-up"]);
-  const yjsMs = text("Yjs", {});
-  const missed = { work: "bytes: one title changed (target: 3)" };
-  return [
-    {
-      what: "CPU time to merge 20,000 text edits",
-      unit: "ms",
-      better: "lower",
-      ours: yjsMs * text("ours/Yjs", {}),
-      theirs: yjsMs,
-    },
-    {
-      what: "download after one missed edit",
-      unit: "bytes",
-      better: "lower",
-      ours: list("Quorate", missed),
-      theirs: list("Yjs", missed),
-    },
-  ];
-}
-
-function ethereum(): readonly Comparison[] {
-  const cell = runBenchmark(["ethereum-token"], { ROUNDS: 2 });
-  const times = (work: string) => ({
-    ...CPU_TIME,
-    ours: cell("CPU µs each", { work, server: "quorate" }),
-    theirs: cell("CPU µs each", { work, server: "hardhat 3" }),
-  });
-  return [
-    { what: "CPU time per token transfer", ...times("transfer, 250 in a block") },
-    { what: "CPU time per call between contracts", ...times("call between contracts") },
-  ];
+  /** Each benchmark's name with its flags, as on the command line. */
+  readonly benchmarks: readonly string[];
+  /** Environment variables for the benchmarks. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** The entries of tools/peers.sh that the benchmarks need. */
+  readonly needs: readonly string[];
+  /** Maps the name under which a benchmark records another system to that system's name and version on the page. */
+  readonly peers: () => Readonly<Record<string, string>>;
+  /** The measurements that the front page shows whatever their result, because its first example makes these calls. */
+  readonly headlines?: readonly string[];
 }
 
 /** Runs a program, and returns the first version number that it prints. */
@@ -183,38 +29,123 @@ function versionFrom(program: string, ...args: readonly string[]): string {
 }
 
 function npmVersion(manifest: string): string {
-  return (JSON.parse(readFileSync(manifest, "utf8")) as { readonly version: string }).version;
+  return (JSON.parse(readFileSync(manifest, "utf8")) as { readonly version: string }).version.replace(/^v/, "");
 }
 
 const debianVersion = (name: string): string => versionFrom("dpkg-query", "--show", name);
 const peerVersion = (peer: string, name: string): string =>
   npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
-const etcdPeer = (): string => `etcd ${versionFrom(etcdProgram("etcd"), "--version")}`;
+const libraryVersion = (name: string): string =>
+  npmVersion(fileURLToPath(new URL(`../../../node_modules/${name}/package.json`, import.meta.url)));
+const etcd = () => ({ etcd: `etcd ${versionFrom(etcdProgram("etcd"), "--version")}` });
 
-/** All products, in the order of the table's rows. Each key is the name that `--only` accepts. */
+/** All products, in the order of the page. Each key is the name that `--only` accepts, and names the page's table. */
 export const PRODUCTS: Readonly<Record<string, Product>> = {
-  locks: { name: "Distributed lock", peer: () => `Redlock ${peerVersion("redlock", "redlock")}`, measure: locks },
-  etcd: { name: "etcd API", peer: etcdPeer, measure: etcd },
-  zookeeper: { name: "ZooKeeper API", peer: () => `ZooKeeper ${debianVersion("zookeeper")}`, measure: zooKeeper },
-  serf: { name: "Serf agent", peer: () => `Serf ${debianVersion("serf")}`, measure: serf },
-  chubby: { name: "Chubby locks", peer: etcdPeer, measure: chubby },
-  // tools/peers.sh builds this peer from Debian 12's sources, which have this version.
-  raft: { name: "Raft library", peer: () => "hashicorp/raft 1.1.2", measure: raft },
-  documents: {
-    name: "Documents",
-    peer: () => `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}`,
-    measure: documents,
+  locks: {
+    name: "Lock on a cluster",
+    benchmarks: ["locks --quick"],
+    needs: ["redis", "redlock"],
+    peers: () => ({ Redlock: `Redlock ${peerVersion("redlock", "redlock")}` }),
+    headlines: ["locks, one caller", "locks, 64 callers with separate locks"],
   },
-  transactions: { name: "Transactions", peer: () => "plain SQL, without recovery", measure: transactions },
+  "postgres-locks": {
+    name: "Lock on PostgreSQL",
+    benchmarks: ["postgres-locks --quick"],
+    needs: ["debian", "verrou"],
+    peers: () => ({ verrou: `verrou ${peerVersion("verrou", "@verrou/core")}` }),
+    headlines: ["locks, one caller", "locks, 16 callers with separate locks"],
+  },
+  client: {
+    name: "Starting a client",
+    benchmarks: ["client-start"],
+    needs: [],
+    peers: () => ({ floor: "bare `node:http2`" }),
+  },
+  etcd: {
+    name: "etcd API",
+    benchmarks: ["etcd", "first-writes", "up", "failover", "etcd-watchers"],
+    needs: ["etcd"],
+    peers: etcd,
+  },
+  "large-state": { name: "etcd API, data on disk", benchmarks: ["large-state"], needs: ["etcd"], peers: etcd },
+  zookeeper: {
+    name: "ZooKeeper API",
+    benchmarks: ["zookeeper --quick"],
+    needs: ["debian"],
+    peers: () => ({ ZooKeeper: `ZooKeeper ${debianVersion("zookeeper")}` }),
+  },
+  fleet: {
+    name: "Fleets of clients",
+    // Three rounds with the default of 10,000 clients would take half of the summary's time.
+    benchmarks: ["fleet --clients 2000"],
+    env: { QUORATE_BENCH_TTL_MS: "10000" },
+    needs: ["debian", "etcd", "zookeeper"],
+    peers: () => ({ ...etcd(), ZooKeeper: "ZooKeeper 3.9" }),
+  },
+  serf: {
+    name: "Serf agent",
+    benchmarks: ["serf"],
+    needs: ["debian"],
+    peers: () => ({ Serf: `Serf ${debianVersion("serf")}` }),
+  },
+  chubby: { name: "Chubby", benchmarks: ["chubby"], needs: ["etcd"], peers: etcd },
+  raft: {
+    name: "Raft library",
+    benchmarks: ["open --quick"],
+    needs: ["hashicorp-raft"],
+    // tools/peers.sh builds this peer from Debian 12's sources, which have this version.
+    peers: () => ({ "hashicorp/raft": "hashicorp/raft 1.1.2" }),
+  },
+  "postgres-documents": {
+    name: "Documents on PostgreSQL",
+    benchmarks: ["document-instances"],
+    env: { QUORATE_BENCH_CASES: "few" },
+    needs: ["debian", "redis", "hocuspocus-redis"],
+    peers: () => ({ Hocuspocus: `Hocuspocus ${peerVersion("hocuspocus-redis", "@hocuspocus/server")}` }),
+  },
+  documents: {
+    name: "Documents on a node",
+    benchmarks: ["hocuspocus --quick"],
+    needs: ["debian", "hocuspocus"],
+    peers: () => ({ Hocuspocus: `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}` }),
+  },
+  transactions: {
+    name: "Transactions",
+    benchmarks: ["run-cost --quick"],
+    needs: ["debian"],
+    peers: () => ({ "bare drivers": "plain SQL, without recovery" }),
+  },
   mesh: {
     name: "Mesh",
-    peer: () => `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}`,
-    measure: mesh,
+    benchmarks: ["mesh-messages", "mesh-cost --only memory"],
+    needs: ["redis", "redis-adapter"],
+    peers: () => ({ Redis: `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}` }),
   },
   crdts: {
     name: "CRDTs",
-    peer: () => `Yjs ${npmVersion(fileURLToPath(import.meta.resolve("yjs/package.json")))}`,
-    measure: crdts,
+    benchmarks: ["crdt --quick --only remote", "catch-up"],
+    needs: [],
+    peers: () => ({ Yjs: `Yjs ${libraryVersion("yjs")}`, Loro: `Loro ${libraryVersion("loro-crdt")}` }),
   },
-  ethereum: { name: "Ethereum node", peer: () => `Hardhat ${peerVersion("solidity", "hardhat")}`, measure: ethereum },
+  browser: {
+    name: "CRDTs in the browser",
+    benchmarks: ["browser-storage"],
+    needs: ["debian"],
+    peers: () => ({ "y-indexeddb": `y-indexeddb ${libraryVersion("y-indexeddb")}` }),
+  },
+  ethereum: {
+    name: "Ethereum node",
+    benchmarks: ["ethereum-token"],
+    needs: ["anvil", "solidity"],
+    peers: () => ({
+      Hardhat: `Hardhat ${peerVersion("solidity", "hardhat")}`,
+      anvil: `anvil ${peerVersion("anvil", "@foundry-rs/anvil")}`,
+    }),
+  },
+  simulate: {
+    name: "Simulation tests",
+    benchmarks: ["simulate-postgres"],
+    needs: ["debian", "services"],
+    peers: () => ({ floor: "real sockets, without faults" }),
+  },
 };

@@ -1,14 +1,18 @@
-/** The results that the summary keeps in bench/summary.json, and the one ratio by which it compares them. */
+/** Runs a product's benchmarks, and turns their output into the results that bench/summary.json keeps. */
 
-/** One quantity, measured for Quorate and for the system that it is compared with. */
-export interface Comparison {
-  /** What was measured, in words that fit on one line of the plot. */
+import { execFileSync } from "node:child_process";
+import os from "node:os";
+import { fileURLToPath } from "node:url";
+
+import { type Contest, rounded } from "../figures.ts";
+import { type Measurement, OURS } from "../samples.ts";
+import { PRODUCTS } from "./products.ts";
+
+/** One row of the page. */
+export interface Comparison extends Contest {
   readonly what: string;
-  readonly unit: string;
-  /** Whether a higher value is better, as for a rate, or a lower one, as for memory or time. */
-  readonly better: "higher" | "lower";
-  readonly ours: number;
-  readonly theirs: number;
+  /** The system that Quorate is compared with, with its version. */
+  readonly peer: string;
 }
 
 /**
@@ -16,23 +20,55 @@ export interface Comparison {
  * measure one product again without the others.
  */
 export interface Result {
+  /** The product's key in {@link PRODUCTS}. */
   readonly product: string;
-  /** The system that the product is compared with, with its version. */
-  readonly peer: string;
   readonly date: string;
-  readonly machine: string;
+  readonly cores: number;
+  readonly node: string;
   readonly comparisons: readonly Comparison[];
 }
 
-/** Returns how many times better Quorate is. Whatever the unit, a ratio above 1 is a win and one below 1 is a loss. */
-export function advantage({ better, ours, theirs }: Comparison): number {
-  return better === "higher" ? ours / theirs : theirs / ours;
+const RUNNER = fileURLToPath(new URL("../run.js", import.meta.url));
+
+export function measure(product: string): Result {
+  const { benchmarks, env, peers } = PRODUCTS[product]!;
+  const labels = peers();
+  const outputs = benchmarks.map((command) =>
+    execFileSync(process.execPath, [RUNNER, ...command.split(" "), "--json"], {
+      encoding: "utf8",
+      env: { ...env, ...process.env },
+      stdio: ["ignore", "pipe", "inherit"],
+    }),
+  );
+  return {
+    product,
+    date: new Date().toISOString().slice(0, 10),
+    cores: os.availableParallelism(),
+    node: process.versions.node,
+    comparisons: comparisonsIn(outputs.join(""), labels),
+  };
 }
 
-/** Puts a ratio from {@link advantage} into words, such as "3.3× better" or "1.5× worse". */
-export function verdict(ratio: number): string {
-  const factor = Math.max(ratio, 1 / ratio);
-  // Two runs of the same benchmark differ by more than a tenth.
-  if (factor < 1.1) return "about equal";
-  return `${factor.toFixed(factor < 10 ? 1 : 0)}× ${ratio > 1 ? "better" : "worse"}`;
+/**
+ * Pairs Quorate's rounds with those of each peer, in the output of benchmarks that ran with `--json`.
+ *
+ * @throws Error if a peer, a round or a value is missing, so that a failure cannot silently take a row off the page
+ */
+export function comparisonsIn(output: string, peers: Readonly<Record<string, string>>): readonly Comparison[] {
+  const lines = output.split("\n").filter((line) => line.startsWith("{"));
+  // The cast is safe because all of the summary's benchmarks print with `Samples`.
+  const measurements = lines.map((line) => JSON.parse(line) as Measurement).filter(({ isDetail }) => !isDetail);
+  const alone = measurements.find(({ rounds }) => !Object.keys(peers).some((system) => system in rounds));
+  if (alone !== undefined) throw new Error(`no other system was measured for "${alone.what}"`);
+  return Object.entries(peers).flatMap(([system, peer]) => {
+    const shared = measurements.filter(({ rounds }) => system in rounds);
+    if (shared.length === 0) throw new Error(`${peer} was not measured`);
+    return shared.map(({ what, unit, rounds }) => {
+      const [ours, theirs] = [rounds[OURS] ?? [], rounds[system]!];
+      if (ours.length !== theirs.length || ![...ours, ...theirs].every((value) => value > 0)) {
+        throw new Error(`a round of "${what}" has no positive value: ${JSON.stringify(rounds)}`);
+      }
+      return { what, peer, unit, ours: ours.map(rounded), theirs: theirs.map(rounded) };
+    });
+  });
 }

@@ -1,23 +1,27 @@
 /**
- * Compares every product with its original, by running short forms of the other benchmarks. It takes about eight
- * minutes on two cores, and needs the peers that `npm run peers -- debian etcd hocuspocus redis redlock solidity` installs.
+ * Compares every product with what its users would use instead, by running other benchmarks. It first installs the
+ * systems to compare with, and then takes about 45 minutes on two cores.
  *
- *     npm run bench -w bench -- summary [--write] [--only etcd,serf]
+ *     npm run bench -w bench -- summary [--write] [--only locks,etcd]
  *
- * `--write` also updates the tables in README.md and bench/README.md, and the plot. It refuses to do so while the
- * machine has other work. Each product's result is kept in bench/summary.json, so `--only` can repeat some products and
- * leave the others as they are. The products are locks, etcd, zookeeper, serf, chubby, raft, documents, transactions, mesh,
- * crdts and ethereum.
+ * `--write` also updates README.md, bench/README.md and the plot after each product. It refuses to do so while the
+ * machine has other work, or if a `QUORATE_BENCH_*` variable has changed the rounds. The results are kept in
+ * bench/summary.json, so `--only` can repeat some products and leave the others as they are.
+ *
+ * The products are locks, postgres-locks, client, etcd, large-state, zookeeper, fleet, serf, chubby, raft,
+ * postgres-documents, documents, transactions, mesh, crdts, browser, ethereum and simulate.
  */
 
 import os from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { report } from "../report.ts";
+import { installPeer } from "@quorate/testkit/peers/installed";
+
 import { PRODUCTS } from "./products.ts";
 import { publish } from "./publish.ts";
-import { advantage, type Result, verdict } from "./results.ts";
+import { measure } from "./results.ts";
+import { tablesOf } from "./tables.ts";
 
 /** The machine counts as idle while all its processes together use less than this share of one core. */
 const IDLE_CORES = 0.2;
@@ -27,7 +31,7 @@ const SAMPLES = 10;
 
 const { values: flags } = parseArgs({
   strict: false,
-  options: { only: { type: "string" }, write: { type: "boolean" } },
+  options: { only: { type: "string" }, write: { type: "boolean" }, json: { type: "boolean" } },
 });
 const names = typeof flags.only === "string" ? flags.only.split(",") : Object.keys(PRODUCTS);
 
@@ -51,37 +55,27 @@ async function requireIdleMachine(remaining: readonly string[]): Promise<void> {
   );
 }
 
-function measure(name: string): Result {
-  const { name: product, peer, measure: run } = PRODUCTS[name]!;
-  const startMs = performance.now();
-  const machine = `${os.availableParallelism()} cores with Node ${process.versions.node}`;
-  const result = { product, comparisons: run(), peer: peer(), date: new Date().toISOString().slice(0, 10), machine };
-  const rows = result.comparisons.map((each) => ({
-    measurement: each.what,
-    Quorate: Number(each.ours.toPrecision(3)),
-    other: Number(each.theirs.toPrecision(3)),
-    unit: each.unit,
-    "Quorate is": verdict(advantage(each)),
-  }));
-  report(`${product} vs. ${result.peer} (took ${Math.round((performance.now() - startMs) / 1000)} s)`, rows);
-  return result;
-}
-
 for (const name of names) {
   if (!Object.hasOwn(PRODUCTS, name))
     fail(`--only: there is no product ${name}, only ${Object.keys(PRODUCTS).join(", ")}`);
 }
+const changed = Object.keys(process.env).find((variable) => variable.startsWith("QUORATE_BENCH_"));
+if (flags.write && changed !== undefined) fail(`--write publishes only full rounds, so unset ${changed}`);
+for (const peer of new Set(names.flatMap((name) => PRODUCTS[name]!.needs))) installPeer(peer);
 if (flags.write) await requireIdleMachine(names);
 const failed: string[] = [];
 for (const [i, name] of names.entries()) {
   try {
+    const startMs = performance.now();
     const result = measure(name);
+    console.error(`\n${PRODUCTS[name]!.name} took ${Math.round((performance.now() - startMs) / 1000)} s\n`);
+    console.log(flags.json ? JSON.stringify(result) : tablesOf(result));
     if (!flags.write) continue;
     // Check again, so that a result is dropped if other work has started during its measurement.
     await requireIdleMachine([...failed, ...names.slice(i)]);
     publish(result);
   } catch (error) {
-    // One missing peer should not waste the minutes that the other products take.
+    // One failure should not waste the minutes that the other products take.
     console.error(`${name} failed: ${String(error)}`);
     failed.push(name);
   }

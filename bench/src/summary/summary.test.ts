@@ -2,64 +2,96 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
+import { figure, verdict } from "../figures.ts";
 import { plot } from "./plot.ts";
-import { advantage, type Comparison, type Result, verdict } from "./results.ts";
-import { lookupIn } from "./rows.ts";
-import { frontPage, table, withSummary } from "./tables.ts";
+import { PRODUCTS } from "./products.ts";
+import { type Comparison, comparisonsIn, type Result } from "./results.ts";
+import { benchmarksPage, frontPage } from "./tables.ts";
 
-const WIN: Comparison = { what: "writes", unit: "/s", better: "higher", ours: 400, theirs: 100 };
-const LOSS: Comparison = { what: "latency", unit: "ms", better: "lower", ours: 3, theirs: 2 };
-const WORST: Comparison = { what: "memory", unit: "MB", better: "lower", ours: 400, theirs: 100 };
-const RESULT: Result = {
-  product: "store",
+const WIN: Comparison = {
+  what: "writes",
   peer: "other 1.0",
-  date: "2026-01-01",
-  machine: "2 cores",
-  comparisons: [WIN, LOSS, WORST],
+  unit: "/s",
+  ours: [900, 400, 300],
+  theirs: [90, 110, 100],
 };
+const LOSS: Comparison = { ...WIN, what: "memory", unit: "MB" };
+const TIE: Comparison = { ...WIN, ours: [900, 400, 110] };
+const EMPTY_PAGE = "<!-- bench summary -->\n<!-- end -->";
 
-test("a higher rate is a win, and a higher cost is a loss", () => {
-  const verdicts = [WIN, LOSS, WORST, { ...LOSS, ours: 2.1 }].map((each) => verdict(advantage(each)));
-  assert.deepEqual(verdicts, ["4.0× better", "1.5× worse", "4.0× worse", "about equal"]);
+const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
+
+function resultOf(product: string, comparisons: readonly Comparison[], date = "2026-01-01"): Result {
+  return { product, date, cores: 2, node: "22.1.0", comparisons };
+}
+
+test("a figure is the median of its rounds, with their range", () => {
+  assert.equal(figure([9000, 1234, 800], "ms"), "1,230 ms (800–9,000)");
+  assert.equal(figure([1, 2, 4, 9], "s"), "3 s (1–9)");
+  assert.equal(figure([38, 38, 38], "bytes"), "38 bytes");
 });
 
-test("the front page counts all wins and losses, and samples them evenly from the best to the worst", () => {
-  const rates = [10, 1300, 20, 1200, 30, 1100, 40, 100, 50, 900, 60, 70, 80];
-  const page = frontPage([{ ...RESULT, comparisons: Array.from(rates, (ours) => ({ ...WIN, ours })) }]);
-  assert.match(page, /^Of the 13 rows .* wins 4, loses 8, and is about equal in 1\./);
-  const shown = Array.from(page.matchAll(/writes \| ([\d,]+) /g), ([, rate]) => rate);
-  assert.deepEqual(shown, ["1,300", "1,100", "100", "70", "50", "30", "10"]);
-});
-
-test("the front page shows the worst loss, however many rows the table has", () => {
-  for (let length = 1; length < 25; length++) {
-    const comparisons = [WORST, ...Array.from({ length }, () => WIN)];
-    assert.match(frontPage([{ ...RESULT, comparisons }]), /4\.0× worse/);
+test("a higher rate is a win, a higher cost is a loss, and ranges that overlap as printed are a tie", () => {
+  assert.deepEqual([WIN, LOSS, { ...LOSS, ours: [25] }].map(verdict), ["4.0× better", "4.0× worse", "4.0× better"]);
+  for (const ours of [TIE.ours, [10, 20, 90], [95, 96, 97], [110.2, 400, 900]]) {
+    assert.equal(verdict({ ...WIN, ours }), "tie");
   }
 });
 
-test("a win and a loss by the same factor are bars of the same length on opposite sides", () => {
-  const [win, , loss] = Array.from(
-    plot([RESULT]).matchAll(/<rect class="look.*? x="(\d+)".*? width="(\d+)"/g),
-    ([, x, width]) => {
-      return { x: Number(x), width: Number(width) };
-    },
+test("the front page shows the lock, and samples the other rows evenly from the best to the worst", () => {
+  const locks = ["locks", "postgres-locks"].map((product) =>
+    resultOf(
+      product,
+      Array.from(PRODUCTS[product]!.headlines!, (what) => ({ ...WIN, what, ours: [55] })),
+    ),
   );
-  assert.deepEqual(loss, { x: win!.x - win!.width, width: win!.width });
+  const others = Array.from([10, 900, 20, 800, 30, 700, 40, 100, 50], (rate) => ({ ...WIN, ours: [rate] }));
+  const page = frontPage(EMPTY_PAGE, [...locks, resultOf("etcd", others, "2025-12-31")]);
+  const shown = Array.from(page.matchAll(/\| (\d+) \/s \|/g), ([, rate]) => Number(rate));
+  assert.deepEqual(shown, [55, 55, 55, 55, 900, 700, 50, 30, 10]);
+  assert.match(page, /Of the 13 comparisons .* wins 3, loses 9 and ties 1\./);
+  assert.match(page, /between 2025-12-31 and 2026-01-01, with Node 22.1.0 on a machine with 2 cores\./);
+  assert.throws(() => frontPage(EMPTY_PAGE, [resultOf("locks", [WIN])]), /lacks the front page's row/);
 });
 
-test("both READMEs take a summary, and a second one replaces the first", () => {
-  for (const file of ["../../README.md", "../../../README.md"]) {
-    const page = readFileSync(new URL(file, import.meta.url), "utf8");
-    const written = withSummary(page, table([RESULT]));
-    assert.ok(written.includes("| store | other 1.0 | memory | 400 MB | 100 MB | 4.0× worse |"));
-    assert.equal(withSummary(written, "newer"), withSummary(page, "newer"));
+test("the front page shows the worst loss, however many rows there are", () => {
+  for (let length = 1; length < 25; length++) {
+    const comparisons = [LOSS, ...Array.from({ length }, () => WIN)];
+    assert.match(frontPage(EMPTY_PAGE, [resultOf("etcd", comparisons)]), /4\.0× worse/);
   }
 });
 
-test("a missing, ambiguous or empty cell is an error instead of a number", () => {
-  const cell = lookupIn('{"server":"a","ms":"1.5 ms"}\n{"server":"b","ms":"-"}\n');
-  assert.equal(cell("ms", { server: "a" }), 1.5);
-  for (const where of [{ server: "b" }, { server: "c" }, {}])
-    assert.throws(() => cell("ms", where), /expected one row/);
+test("a win and a loss by the same factor are dots at the same distance on opposite sides of a tie", () => {
+  const dots = plot([resultOf("etcd", [WIN, TIE, LOSS])]).matchAll(/<circle cx="(\d+)"/g);
+  const [win, tie, loss] = Array.from(dots, ([, x]) => Number(x));
+  assert.ok(win! > tie!);
+  assert.equal(win! - tie!, tie! - loss!);
+});
+
+test("a product's table goes between its own marks", () => {
+  const page = benchmarksPage(read("bench/README.md"), [resultOf("serf", [LOSS])]);
+  const [, block] = /<!-- bench serf -->(.*?)<!-- end -->/s.exec(page)!;
+  assert.ok(block!.includes("| memory | 400 MB (300–900) | 100 MB (90–110) | 4.0× worse |"));
+});
+
+test("both pages show the results that summary.json keeps", () => {
+  const results = JSON.parse(read("bench/summary.json")) as readonly Result[];
+  // The formatter pads the tables with spaces and dashes.
+  const unpadded = (page: string): string => page.replaceAll(/([ -])\1+/g, "$1");
+  for (const [file, write] of Object.entries({ "README.md": frontPage, "bench/README.md": benchmarksPage })) {
+    assert.equal(unpadded(read(file)), unpadded(write(read(file), results)));
+  }
+});
+
+test("a missing peer, round or value is an error instead of a missing row", () => {
+  const line = (rounds: object, isDetail = false) =>
+    `${JSON.stringify({ what: "writes", unit: "/s", isDetail, rounds })}\n`;
+  const peers = { other: "other 1.0" };
+  const good = line({ Quorate: WIN.ours, other: WIN.theirs });
+  assert.deepEqual(comparisonsIn(good + line({ Quorate: [1] }, true), peers), [WIN]);
+  assert.throws(() => comparisonsIn(good, { ...peers, third: "third 1.0" }), /third 1.0 was not measured/);
+  assert.throws(() => comparisonsIn(good + line({ Quorate: [1] }), peers), /no other system/);
+  for (const ours of [undefined, [1], [1, 0], [1, Infinity]]) {
+    assert.throws(() => comparisonsIn(line({ Quorate: ours, other: [1, 2] }), peers), /no positive value/);
+  }
 });

@@ -1,50 +1,89 @@
-/** Formats the summary as Markdown, and puts it into the pages that show it. */
+/** Formats the results as Markdown, and puts them between the marks of the two pages that show them. */
 
-import { advantage, type Result, verdict } from "./results.ts";
+import { advantage, figure, verdict } from "../figures.ts";
+import { PRODUCTS } from "./products.ts";
+import type { Comparison, Result } from "./results.ts";
 
-const BLOCK = /<!-- bench summary -->\n.*?<!-- end -->/s;
-const SAMPLE_ROWS = 7;
+/** The number of rows that the front page shows besides the lock's. */
+const SAMPLE_ROWS = 5;
+const PLOT_LINK =
+  "![One dot for each row of the tables below, with wins to the right and losses to the left](summary.svg)";
+const NOT_MEASURED = "This has not been measured yet.";
 
-/** Returns the table of all comparisons, followed by a sentence on when and where they were measured. */
-export function table(results: readonly Result[]): string {
-  const rows = results.flatMap(({ product, peer, comparisons }) =>
-    comparisons.map((each) => {
-      const values = [each.ours, each.theirs].map((value) => `${rounded(value)} ${each.unit}`);
-      return [product, peer, each.what, ...values, verdict(advantage(each))];
-    }),
-  );
-  const header = ["Product", "Compared with", "Measurement", "Quorate", "The other", "Quorate is"];
-  const lines = [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`);
-  const distinct = (key: "date" | "machine"): string => [...new Set(results.map((each) => each[key]))].join(" and ");
-  return `${lines.join("\n")}\n\nMeasured on ${distinct("date")}, on ${distinct("machine")}.`;
+/** Returns bench/README.md with a new overview, and a new table for each product. */
+export function benchmarksPage(page: string, results: readonly Result[]): string {
+  const overview = `${tally(results, "on this page")} ${measuredOn(results)}\n\n${PLOT_LINK}`;
+  let written = withBlock(page, "summary", results.length === 0 ? NOT_MEASURED : overview);
+  for (const product of Object.keys(PRODUCTS)) {
+    const result = results.find((each) => each.product === product);
+    written = withBlock(written, product, result === undefined ? NOT_MEASURED : tablesOf(result));
+  }
+  return written;
 }
 
 /**
- * Returns the front page's summary: how many rows of the full table are wins and losses, and a sample of them. The
- * sample has evenly spaced ranks from the best row to the worst, so that nobody can pick rows that flatter.
+ * Returns README.md with a new short table. That table has the products' headlines, and a sample of the other rows.
+ * The sample has evenly spaced ranks from the best row to the worst, so that nobody can pick rows that flatter.
  */
-export function frontPage(results: readonly Result[]): string {
-  const ranked = results
-    .flatMap((result) =>
-      result.comparisons.map((each) => ({ row: { ...result, comparisons: [each] }, ratio: advantage(each) })),
-    )
-    .toSorted((a, b) => b.ratio - a.ratio);
+export function frontPage(page: string, results: readonly Result[]): string {
+  if (results.length === 0) return withBlock(page, "summary", NOT_MEASURED);
+  const all = results.flatMap(({ product, comparisons }) => comparisons.map((row) => ({ product, row })));
+  const headlines = results.flatMap(({ product }) =>
+    (PRODUCTS[product]!.headlines ?? []).map((what) => {
+      const found = all.find((each) => each.product === product && each.row.what === what);
+      if (found === undefined) throw new Error(`${product} lacks the front page's row "${what}"`);
+      return found;
+    }),
+  );
+  const ranked = all
+    .filter((each) => !headlines.includes(each))
+    .toSorted((a, b) => advantage(b.row) - advantage(a.row));
   const step = (ranked.length - 1) / (SAMPLE_ROWS - 1);
   const ranks = new Set(Array.from({ length: SAMPLE_ROWS }, (_, i) => Math.round(i * step)));
-  const sample = ranked.filter((_, rank) => ranks.has(rank)).map(({ row }) => row);
-  const count = (word: string): number => ranked.filter(({ ratio }) => verdict(ratio).endsWith(word)).length;
-  const tally =
-    `Of the ${ranked.length} rows in [the full table](bench/README.md), Quorate wins ${count("better")}, loses ${count("worse")}, and is about equal in ${count("equal")}. ` +
-    "These rows are spaced evenly from its best result to its worst:";
-  return `${tally}\n\n${table(sample)}`;
+  const rows = [...headlines, ...ranked.filter((_, rank) => ranks.has(rank))].map(({ product, row }) =>
+    [PRODUCTS[product]!.name, row.peer].concat(cellsOf(row)),
+  );
+  const paragraphs = [
+    `${tally(results, "in [the benchmarks](bench/README.md)")} This table shows the lock, and then rows that are spaced evenly from the best result to the worst.`,
+    table(["Part", "Compared with", "Measurement", "Quorate", "The other", "Result"], rows),
+    `Each figure is a median with its range, and overlapping ranges are a tie. ${measuredOn(results)}`,
+  ];
+  return withBlock(page, "summary", paragraphs.join("\n\n"));
 }
 
-/** Returns the page with `content` between its summary markers. */
-export function withSummary(page: string, content: string): string {
-  if (!BLOCK.test(page)) throw new Error('the page lacks the lines "<!-- bench summary -->" and "<!-- end -->"');
-  return page.replace(BLOCK, () => `<!-- bench summary -->\n\n${content}\n\n<!-- end -->`);
+/** Returns a table for each system that the product is compared with. */
+export function tablesOf({ comparisons }: Result): string {
+  const tables = Array.from(new Set(comparisons.map(({ peer }) => peer)), (peer) =>
+    table(["Measurement", "Quorate", peer, "Result"], comparisons.filter((row) => row.peer === peer).map(cellsOf)),
+  );
+  return tables.join("\n\n");
 }
 
-function rounded(value: number): string {
-  return value.toLocaleString("en", { maximumSignificantDigits: 3 });
+function cellsOf(row: Comparison): readonly string[] {
+  return [row.what, figure(row.ours, row.unit), figure(row.theirs, row.unit), verdict(row)];
+}
+
+function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+function tally(results: readonly Result[], where: string): string {
+  const ratios = results.flatMap(({ comparisons }) => comparisons.map(advantage));
+  const [wins, losses] = [ratios.filter((ratio) => ratio > 1).length, ratios.filter((ratio) => ratio < 1).length];
+  return `Of the ${ratios.length} comparisons ${where}, Quorate wins ${wins}, loses ${losses} and ties ${ratios.length - wins - losses}.`;
+}
+
+function measuredOn(results: readonly Result[]): string {
+  const distinct = (key: "date" | "cores" | "node") =>
+    [...new Set(results.map((each) => String(each[key])))].toSorted();
+  const dates = distinct("date");
+  const when = dates.length === 1 ? `on ${dates[0]}` : `between ${dates[0]} and ${dates.at(-1)}`;
+  return `We measured them ${when}, with Node ${distinct("node").join(" or ")} on a machine with ${distinct("cores").join(" or ")} cores.`;
+}
+
+function withBlock(page: string, name: string, content: string): string {
+  const mark = `<!-- bench ${name} -->`;
+  const block = new RegExp(`${mark}\n.*?<!-- end -->`, "s");
+  if (!block.test(page)) throw new Error(`the page lacks the lines "${mark}" and "<!-- end -->"`);
+  return page.replace(block, () => `${mark}\n\n${content}\n\n<!-- end -->`);
 }

@@ -3,8 +3,8 @@
  * PostgreSQL and one in MariaDB. The callers are split over two independent clients. Each item below compares two
  * loads, which take turns, and each load's better round counts.
  *
- * - Updating the same rows in opposite orders, compared with one order. Target ratio: 0.1.
- * - Updating the same rows with 24 callers behind PgBouncer's pool of 20, compared with 12 callers. Target ratio: 0.25.
+ * - Updating the same rows in opposite orders, compared with one order.
+ * - Updating the same rows with 24 callers behind PgBouncer's pool of 20, compared with 12 callers.
  * - Updating separate rows with `isolation: "serializable"`, compared with the default isolation.
  *
  *     npm run bench -w bench -- contention

@@ -6,6 +6,7 @@ import { fromMysql2, fromPg, Transactions } from "quorate/transactions";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
+import { setting } from "../samples.ts";
 import { repeat } from "./rates.ts";
 
 export interface Round {
@@ -20,8 +21,8 @@ export type Load = "setUp" | "bare" | "local" | "run";
 const CALLERS = 16;
 const ROWS = 10_000;
 /** The transactions before the first round. Until then, much of a process's time goes to V8's optimising compiler. */
-const WARM_UP = 12_000;
-const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
+const WARM_UP = setting("WARM_UP", 12_000);
+const ROUND_MS = setting("MS", 2000);
 
 // The cast is safe because the benchmark passes these arguments.
 const [load, orders, stock] = process.argv.slice(2) as [Load, string, string];

@@ -1,10 +1,11 @@
 /**
  * Measures what `run` costs in processor time, counting the client and both database servers together. Each transaction
- * updates one row in each database. The loads take turns, and the table has the medians of the rounds. The target is 1.5
- * times the bare prepares and commits. The servers' times come from `/proc`, so this needs Linux.
+ * updates one row in each database. The loads take turns.
+ * The servers' times come from `/proc`, so this needs Linux.
  *
  *     npm run bench -w bench -- run-cost
  *
+ * `--quick` leaves out the two local transactions. `QUORATE_BENCH_WARM_UP` is the number of unmeasured transactions (12,000).
  * `QUORATE_TEST_DATABASE` and `QUORATE_TEST_POSTGRES` choose other servers, as they do for the tests.
  */
 
@@ -15,15 +16,16 @@ import fs from "node:fs";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 
-import { report, type Row } from "../report.ts";
+import { OURS, Samples, setting } from "../samples.ts";
 import type { Load, Round } from "./run-cost-client.ts";
 
-const ROUNDS = 7;
+const ROUNDS = setting("ROUNDS", 5);
 /** Linux reports processor time in ticks of 10 ms. */
 const TICK_MS = 10;
 
 const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
 const addresses = [postgres, mariadb].map(({ url, password }) => url.replace("@", `:${password}@`));
+const samples = new Samples();
 const clients: ChildProcess[] = [];
 
 /** The processor time so far of the servers and their child processes, in milliseconds. */
@@ -55,51 +57,28 @@ async function start(load: Load): Promise<ChildProcess> {
   return client;
 }
 
-async function costOf(client: ChildProcess) {
+async function measure(name: string, client: ChildProcess): Promise<void> {
   const beforeMs = serversMs();
   client.send("round");
   // The cast is safe because the client answers each message in this way.
   const [{ calls, clientMs, requests }] = (await once(client, "message")) as [Round];
-  const servers = (serversMs() - beforeMs) / calls;
-  return { client: clientMs / calls, servers, total: clientMs / calls + servers, requests: requests / calls };
-}
-
-/** Returns a row for each load, with its cost as a multiple of the first load's. */
-async function compare(loads: Readonly<Record<string, Load>>): Promise<readonly Row[]> {
-  const started = new Map<string, ChildProcess>();
-  for (const [what, load] of Object.entries(loads)) started.set(what, await start(load));
-  const costs = Array.from(started, (): Awaited<ReturnType<typeof costOf>>[] => []);
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [index, client] of [...started.values()].entries()) {
-      costs[index]!.push(await costOf(client));
-    }
-  }
-  await Promise.all(Array.from(started.values(), (client) => (client.disconnect(), once(client, "exit"))));
-  return Object.keys(loads).map((what, index) => {
-    const rounds = costs[index]!;
-    const ratios = rounds.map(({ total }, round) => total / costs[0]![round]!.total);
-    return {
-      what,
-      requests: median(rounds.map(({ requests }) => requests)).toFixed(1),
-      "client ms": median(rounds.map(({ client }) => client)).toFixed(3),
-      "servers ms": median(rounds.map(({ servers }) => servers)).toFixed(3),
-      ratio: median(ratios).toFixed(2),
-      range: `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
-    };
-  });
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+  samples.add(name, "CPU time per transaction across two databases", (clientMs + serversMs() - beforeMs) / calls, "ms");
+  samples.addDetail(name, "client's CPU time", clientMs / calls, "ms");
+  samples.addDetail(name, "requests to the databases", requests / calls, "requests");
 }
 
 try {
   await Promise.all([postgres.start(), mariadb.start()]);
   await once(await start("setUp").then((client) => (client.disconnect(), client)), "exit");
-  report(
-    "one update in each of two databases",
-    await compare({ "bare prepares and commits": "bare", run: "run", "two local transactions": "local" }),
-  );
+  const started = new Map([
+    [OURS, await start("run")],
+    ["bare drivers", await start("bare")],
+  ]);
+  if (!process.argv.includes("--quick")) started.set("two local transactions", await start("local"));
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [name, client] of started) await measure(name, client);
+  }
+  samples.print("one update in each of two databases");
 } finally {
   for (const client of clients) client.kill();
   await Promise.all([postgres.remove(), mariadb.remove()]);

@@ -23,7 +23,6 @@ export interface ZooKeeperMeasured {
   readonly perSecond: number;
   /** Requests per second of CPU time that the servers used. */
   readonly perCpuSecond: number;
-  readonly p50: number;
   readonly p99: number;
   readonly errors: number;
 }
@@ -110,7 +109,6 @@ export async function loadZooKeeper(
   return {
     perSecond: latencies.length / seconds,
     perCpuSecond: latencies.length / cpu,
-    p50: percentile(latencies, 0.5),
     p99: percentile(latencies, 0.99),
     errors: clients.reduce((sum, { errors }) => sum + errors, 0),
   };

@@ -2,27 +2,24 @@
  * Measures the processor time that three servers need to create 900,000 znodes of 100 bytes, 100 in each `multi` call.
  * It also measures small writes and reads, because they must not pay for a faster `multi`.
  *
- * `--peer` names another built checkout of Quorate to compare with. Without it, the peer is Apache ZooKeeper.
+ * `--beside` names another built checkout of Quorate to compare with. Without it, the peer is Apache ZooKeeper.
  * `--quick` does a tenth of the work. The progress goes to standard error.
  *
- *     npm run bench -w bench -- zookeeper-multi [--peer DIRECTORY] [--quick]
+ *     npm run bench -w bench -- zookeeper-multi [--beside DIRECTORY] [--quick]
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { parseArgs } from "node:util";
 
 import { commandIn } from "@quorate/testkit/node-process";
 
+import { OTHER_CHECKOUT } from "../beside.ts";
 import { cpuSeconds } from "../clusters.ts";
 import { report } from "../report.ts";
 import { loadZooKeeper } from "./zookeeper-load.ts";
 import { type ServerKind, serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 import { ConnectionLost, create, createAll, ZooKeeperSession } from "./zookeeper-session.ts";
 
-const { values } = parseArgs({
-  options: { peer: { type: "string" }, quick: { type: "boolean" }, json: { type: "boolean" } },
-});
-const SCALE = values.quick === true ? 0.1 : 1;
+const SCALE = process.argv.includes("--quick") ? 0.1 : 1;
 const PARENTS = 90 * SCALE;
 const CHILDREN = 10_000;
 /** Number of znodes in one `multi`. */
@@ -34,8 +31,8 @@ const CLIENTS = 9;
 const SETTLE_MS = 1000;
 
 function kinds(): readonly ServerKind[] {
-  if (values.peer === undefined) return serverKinds();
-  return [{ name: "quorate" }, { name: values.peer, command: commandIn(values.peer) }];
+  if (OTHER_CHECKOUT === undefined) return serverKinds();
+  return [{ name: "quorate" }, { name: "beside", command: commandIn(OTHER_CHECKOUT) }];
 }
 
 /** Creates one client's share of the znodes. */

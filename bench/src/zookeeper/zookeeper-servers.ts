@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 
 import { Ensemble, type EnsembleOptions } from "@quorate/testkit/zookeeper-ensemble";
 
+import { OURS } from "../samples.ts";
 import { create, ZooKeeperSession } from "./zookeeper-session.ts";
 
 const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
@@ -12,7 +13,7 @@ export interface ServerKind extends EnsembleOptions {
   readonly name: string;
 }
 
-const KINDS: readonly ServerKind[] = [{ name: "quorate" }, { name: "zookeeper", apache: "3.8" }];
+const KINDS: readonly ServerKind[] = [{ name: OURS }, { name: "ZooKeeper", apache: "3.8" }];
 
 /**
  * Returns the servers to measure: Quorate and Apache ZooKeeper, or only Quorate if Debian's `zookeeper` package is

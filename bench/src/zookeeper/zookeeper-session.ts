@@ -6,12 +6,10 @@
 import net from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 
-const Op = { create: 1, delete: 2, getData: 4, setData: 5, getChildren: 8, multi: 14 } as const;
+const Op = { create: 1, getData: 4, setData: 5, multi: 14 } as const;
 /** Offset of the error code in a reply, after the length, the xid and the zxid. */
 const CODE_AT = 16;
 const NOTIFICATION_XID = -1;
-/** Create mode of a znode that is deleted with its session and gets a sequence number appended to its name. */
-const EPHEMERAL_SEQUENTIAL = 3;
 const SESSION_MS = 30_000;
 /** Apache ZooKeeper may neither answer nor close a connection that it has accepted while it was starting. */
 const HANDSHAKE_MS = 10_000;
@@ -36,19 +34,6 @@ export function getData(path: string, watch: boolean): Buffer {
 
 export function setData(path: string, dataBytes: number): Buffer {
   return packet(Op.setData, text(path), bytes(dataBytes), int(-1));
-}
-
-/** Builds a request for an ephemeral sequential znode, as the lock recipe uses. */
-export function createTicket(path: string): Buffer {
-  return packet(Op.create, creation(path, 0, EPHEMERAL_SEQUENTIAL));
-}
-
-export function getChildren(path: string): Buffer {
-  return packet(Op.getChildren, text(path), Buffer.from([0]));
-}
-
-export function remove(path: string): Buffer {
-  return packet(Op.delete, text(path), int(-1));
 }
 
 /** The code of the reply that begins at `at`. */
@@ -142,22 +127,10 @@ export class ZooKeeperSession {
 
   /** Resolves to the code of the reply. */
   call(request: Buffer): Promise<number> {
-    return this.reply(request, (data, at) => (this.isOpen ? codeAt(data, at) : 0));
-  }
-
-  /** Resolves to the path of the node that the request has created. */
-  created(request: Buffer): Promise<string> {
-    return this.reply(request, (data, at) => {
-      const start = at + CODE_AT + 8;
-      return data.toString("utf8", start, start + data.readInt32BE(start - 4));
-    });
-  }
-
-  private reply<T>(request: Buffer, read: (data: Buffer, at: number) => T): Promise<T> {
     if (this.lost !== undefined) return Promise.reject(this.lost);
     this.socket.write(request);
     return new Promise((resolve, reject) => {
-      this.waiting.push({ onReply: (data, at) => resolve(read(data, at)), reject });
+      this.waiting.push({ onReply: (data, at) => resolve(this.isOpen ? codeAt(data, at) : 0), reject });
     });
   }
 
@@ -174,8 +147,8 @@ export class ZooKeeperSession {
   }
 }
 
-function creation(path: string, dataBytes: number, flags = 0): Buffer {
-  return Buffer.concat([text(path), bytes(dataBytes), OPEN_ACL, int(flags)]);
+function creation(path: string, dataBytes: number): Buffer {
+  return Buffer.concat([text(path), bytes(dataBytes), OPEN_ACL, int(0)]);
 }
 
 /**

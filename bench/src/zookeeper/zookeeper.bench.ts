@@ -1,26 +1,26 @@
 /**
  * Writes and reads through ZooKeeper's protocol, on three servers with every write synced: Quorate and, if Debian's
- * package is installed, Apache ZooKeeper, with the same zoo.cfg files. Rounds alternate, and the better round of each
- * counts. Writes also go to a relay (relay.ts), which shows what the machine allows.
+ * package is installed, Apache ZooKeeper, with the same zoo.cfg files. The systems take turns.
+ * Writes also go to a relay (relay.ts), which shows what the machine allows.
  *
  *     npm run bench -w bench -- zookeeper
  *
- * `--quick` measures only small writes with 1 and 64 connections, and leaves out the relay.
+ * `--quick` measures only the four loads that the summary shows, and leaves out the relay.
  */
 
 import { type Relay, startRelay } from "./relay.ts";
-import { report, type Row } from "../report.ts";
-import { type LoadOptions, loadZooKeeper, type ZooKeeperMeasured } from "./zookeeper-load.ts";
+import { counted, Samples, setting } from "../samples.ts";
+import { type LoadOptions, loadZooKeeper } from "./zookeeper-load.ts";
 import { serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 
 const IS_QUICK = process.argv.includes("--quick");
-const ROUNDS = 2;
-const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
+const ROUNDS = setting("ROUNDS", 5);
+const ROUND_MS = setting("MS", 1000);
 /**
  * The warm-up is long because a JVM takes much longer than Node to compile its hot code, and would otherwise look
  * slower in the first rows.
  */
-const WARM_UP_MS = 10 * ROUND_MS;
+const WARM_UP_MS = 20 * ROUND_MS;
 
 type Load = Omit<LoadOptions, "host" | "durationMs">;
 
@@ -28,14 +28,20 @@ const WARM_UP: Load = { operation: "set", connections: 64, pipeline: 4, valueByt
 const LOADS: readonly Load[] = [
   { operation: "set", connections: 1, pipeline: 1, valueBytes: 100 },
   { operation: "set", connections: 64, pipeline: 1, valueBytes: 100 },
-  { operation: "set", connections: 64, pipeline: 1, valueBytes: 1000 },
   { operation: "set", connections: 64, pipeline: 16, valueBytes: 100 },
+  { operation: "get", connections: 64, pipeline: 16, valueBytes: 100 },
+  { operation: "set", connections: 64, pipeline: 1, valueBytes: 1000 },
   { operation: "set", connections: 64, pipeline: 16, valueBytes: 1000 },
   { operation: "set", connections: 512, pipeline: 1, valueBytes: 100 },
   { operation: "get", connections: 64, pipeline: 1, valueBytes: 100 },
-  { operation: "get", connections: 64, pipeline: 16, valueBytes: 100 },
 ];
 
+function nameOf({ operation, connections, pipeline, valueBytes }: Load): string {
+  const name = `${operation === "set" ? "writes" : "reads"} of ${valueBytes} bytes, ${counted(connections, "client")}`;
+  return pipeline === 1 ? name : `${name} with ${pipeline} requests in flight each`;
+}
+
+const samples = new Samples();
 const relay = IS_QUICK ? undefined : await startRelay();
 const all: (Relay | ZooKeeperServers)[] = relay === undefined ? [] : [relay];
 try {
@@ -43,38 +49,29 @@ try {
   for (const { host, ports, pids } of all) {
     await loadZooKeeper(ports, pids, { ...WARM_UP, host, durationMs: WARM_UP_MS });
   }
-  const rows: Row[] = [];
-  for (const load of IS_QUICK ? LOADS.slice(0, 2) : LOADS) {
+  for (const load of IS_QUICK ? LOADS.slice(0, 4) : LOADS) {
+    const what = nameOf(load);
     const compared = all.filter((servers) => servers !== relay || load.operation === "set");
-    const best = new Map<Relay | ZooKeeperServers, ZooKeeperMeasured>();
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const servers of compared) {
-        const { host, ports, pids } = servers;
+    // Round 0 does not count, because each load runs some code that the warm-up has not.
+    for (let round = 0; round <= ROUNDS; round++) {
+      for (const { name, host, ports, pids } of compared) {
         const measured = await loadZooKeeper(ports, pids, { ...load, host, durationMs: ROUND_MS });
-        const before = best.get(servers);
-        if (before === undefined || measured.perSecond > before.perSecond) best.set(servers, measured);
+        if (measured.errors > 0) throw new Error(`${name}, ${what}: ${measured.errors} requests failed`);
+        if (round === 0) continue;
+        samples.add(name, what, measured.perSecond, "/s");
+        samples.addDetail(name, `${what}: CPU time`, 1e6 / measured.perCpuSecond, "µs");
+        samples.addDetail(name, `${what}: p99 latency`, measured.p99, "ms");
       }
     }
-    const peer = best.get(all.at(-1)!)!;
-    for (const servers of compared) {
-      const measured = best.get(servers)!;
-      rows.push({
-        operation: load.operation,
-        connections: load.connections,
-        "in flight": load.pipeline,
-        bytes: load.valueBytes,
-        server: servers.name,
-        "per s": Math.round(measured.perSecond),
-        ratio: (measured.perSecond / peer.perSecond).toFixed(2),
-        "per CPU s": Math.round(measured.perCpuSecond),
-        "p50 ms": measured.p50.toFixed(2),
-        "p99 ms": measured.p99.toFixed(2),
-        "p99 ratio": (measured.p99 / peer.p99).toFixed(2),
-        errors: measured.errors,
-      });
-    }
   }
-  report("ZooKeeper's protocol: three servers, synced writes", rows);
 } finally {
   for (const servers of all) await servers.stop();
 }
+for (let round = 0; round < ROUNDS; round++) {
+  for (const kind of serverKinds()) {
+    const servers = await ZooKeeperServers.start(kind);
+    samples.add(kind.name, "first write after a cold start", servers.firstWriteMs, "ms");
+    await servers.stop();
+  }
+}
+samples.print("ZooKeeper's protocol: three servers, synced writes");

@@ -1,0 +1,48 @@
+/** Turns the results of repeated rounds into a median with a range, and decides which of two systems has won. */
+
+/** A higher value is better for a rate ("/s"). All other units are costs, for which a lower value is better. */
+export type Unit = "/s" | "µs" | "ms" | "s" | "%" | "bytes" | "MB" | "requests" | "seeds";
+
+/** One quantity, measured for Quorate and for another system. Each list has one value for each round. */
+export interface Contest {
+  readonly unit: Unit;
+  readonly ours: readonly number[];
+  readonly theirs: readonly number[];
+}
+
+export function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
+}
+
+/** Formats rounds as "1,230 ms (1,100–1,400)". The range is left out if all rounds gave the same value. */
+export function figure(values: readonly number[], unit: Unit): string {
+  const [middle, low, high] = [median(values), Math.min(...values), Math.max(...values)].map((value) =>
+    rounded(value).toLocaleString("en", { maximumSignificantDigits: 3 }),
+  );
+  return low === high ? `${middle} ${unit}` : `${middle} ${unit} (${low}–${high})`;
+}
+
+/**
+ * Returns how many times better Quorate's median is: above 1 for a win, and below 1 for a loss. If the two ranges
+ * overlap, the result is exactly 1, because the rounds have not shown a difference.
+ */
+export function advantage(contest: Contest): number {
+  // Compare the values as they are printed, so that a reader who compares the ranges comes to the same verdict.
+  const [ours, theirs] = [contest.ours.map(rounded), contest.theirs.map(rounded)];
+  if (Math.min(...ours) <= Math.max(...theirs) && Math.min(...theirs) <= Math.max(...ours)) return 1;
+  return contest.unit === "/s" ? median(ours) / median(theirs) : median(theirs) / median(ours);
+}
+
+/** Puts a contest's result into words: "3.3× better", "1.5× worse" or "tie". */
+export function verdict(contest: Contest): string {
+  const ratio = advantage(contest);
+  if (ratio === 1) return "tie";
+  const factor = Math.max(ratio, 1 / ratio);
+  const digits = factor < 1.1 ? 2 : factor < 10 ? 1 : 0;
+  return `${factor.toFixed(digits)}× ${ratio > 1 ? "better" : "worse"}`;
+}
+
+export function rounded(value: number): number {
+  return Number(value.toPrecision(3));
+}
