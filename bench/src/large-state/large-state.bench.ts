@@ -1,5 +1,5 @@
 /**
- * Compares Quorate with etcd 3.5 on two large data sets: 250 MB of 10 kB values, and 200,000 values of 100 bytes.
+ * Compares Quorate with etcd 3.5 on two large data sets: 250 MB of 10 kB values, and 400,000 values of 100 bytes.
  *
  * In each round, a new member is filled by requests of 10 kB. Then random keys are overwritten, twice as often as there are keys,
  * with eight compactions. Finally the member is killed and restarted, and a second member joins. We report anonymous
@@ -22,9 +22,10 @@ import { counted, OURS, Samples, setting } from "../samples.ts";
 import { etcdServer, quorateServer, type Server } from "./members.ts";
 import { type Shape, Work } from "./work.ts";
 
+/** Both sizes take more than 10,000 requests. With fewer, etcd would take no snapshot, and would replay its whole log. */
 const SHAPES: readonly Shape[] = [
   { keys: setting("MB", 250) * 100, valueBytes: 10_000 },
-  { keys: setting("KEYS", 200_000), valueBytes: 100 },
+  { keys: setting("KEYS", 400_000), valueBytes: 100 },
 ];
 const COMPACTIONS = 8;
 const ROUNDS = setting("ROUNDS", 3);

@@ -1,5 +1,5 @@
 /**
- * Measures how much processor time and memory a Node process needs to start, import the client and make one
+ * Measures how much processor time and memory it adds to a new Node process to import the client and make one
  * request. Every command-line tool and serverless function that uses Quorate pays this price at each start.
  *
  *     npm run bench -w bench -- client-start [--beside DIR]
@@ -20,15 +20,17 @@ import { CHECKOUTS, install } from "./installed.ts";
 
 const ROUNDS = setting("ROUNDS", 7);
 
-const CLIENT = `import { connect } from "quorate";
+const CLIENT = `const { connect } = await import("quorate");
 await connect(process.argv[2]).get("k");`;
 const FLOOR = String.raw`const session = process.getBuiltinModule("node:http2").connect("http://" + process.argv[2]);
 const call = session.request({ ":method": "POST", ":path": "/etcdserverpb.KV/Range", "content-type": "application/grpc" });
 await new Promise((resolve) => call.on("close", resolve).resume().end(Buffer.from("\0\0\0\0\x03\x0a\x01k")));`;
-/** Prints the process's costs. It avoids `console.log`, which would load Node's streams and so add to them. */
+/** Notes what Node has used for its own start, which is not counted. */
+const NOTE_START = `const [usage, rss] = [process.cpuUsage(), process.memoryUsage.rss()];\n`;
+/** Prints the program's costs. It avoids `console.log`, which would load Node's streams and so add to them. */
 const PRINT_COSTS = `
-const { user, system } = process.cpuUsage();
-const costs = { ms: (user + system) / 1000, mb: process.memoryUsage.rss() / 2 ** 20 };
+const { user, system } = process.cpuUsage(usage);
+const costs = { ms: (user + system) / 1000, mb: (process.memoryUsage.rss() - rss) / 2 ** 20 };
 process.getBuiltinModule("node:fs").writeSync(1, JSON.stringify(costs));
 process.exit();`;
 
@@ -48,7 +50,7 @@ const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 function prepare(name: string, code: string, checkout?: string): Subject {
   const directory = path.join(scratch, name);
   mkdirSync(directory);
-  writeFileSync(path.join(directory, "main.mjs"), code + PRINT_COSTS);
+  writeFileSync(path.join(directory, "main.mjs"), NOTE_START + code + PRINT_COSTS);
   if (checkout !== undefined) install(checkout, directory);
   return { name, directory };
 }
@@ -63,8 +65,8 @@ try {
       const { ms, mb } = JSON.parse(
         execFileSync(process.execPath, args, { cwd: directory, encoding: "utf8" }),
       ) as Costs;
-      samples.add(name, "CPU time of a process that makes one request", ms, "ms");
-      samples.add(name, "memory of a process that makes one request", mb, "MB");
+      samples.add(name, "CPU time for the import and one request", ms, "ms");
+      samples.add(name, "memory for the import and one request", mb, "MB");
     }
   }
   samples.print("Importing the client and making one request");
