@@ -73,7 +73,11 @@ for (const shape of SHAPES.filter(({ keys }) => keys > 0)) {
   for (let round = 0; round < ROUNDS; round++) {
     for (const [name, start] of Object.entries({ [OURS]: quorateServer, ...peer })) {
       const server = start();
-      await measure(name, server, shape).finally(() => server.stop());
+      try {
+        await measure(name, server, shape);
+      } finally {
+        await server.stop();
+      }
     }
   }
 }
