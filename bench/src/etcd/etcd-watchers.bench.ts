@@ -103,7 +103,7 @@ async function putCost(cluster: Cluster): Promise<number> {
 async function besideOthers(cluster: Cluster): Promise<void> {
   const prefixOf = (i: number) => ({ key: Buffer.from(`/nodes/${i}/`), rangeEnd: Buffer.from(`/nodes/${i}0`) });
   // These loads warm the servers up.
-  for (let i = 0; i < 3; i++) await putCost(cluster);
+  for (let i = 0; i < 12; i++) await putCost(cluster);
   for (let round = 0; round < ROUNDS; round++) {
     samples.addDetail(cluster.name, "leader's CPU time per write, without watchers", await putCost(cluster), "µs");
     const watchers = await new Watchers().open(cluster, 10, prefixOf);
