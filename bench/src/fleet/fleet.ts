@@ -93,6 +93,8 @@ export class Fleet {
     if (this.checker.losses.length > 0) return;
     const [began, cpuBefore] = [performance.now(), this.cpuSeconds()];
     await within(`the phase "${name}" ends`, Promise.race([work(), this.checker.failed]), PHASE_MS);
+    // A loss can end the phase while a member is down, and a process that has ended cannot be measured.
+    if (this.checker.losses.length > 0) return;
     this.phases.push({
       name,
       seconds: (performance.now() - began) / 1000,
