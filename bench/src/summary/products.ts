@@ -78,7 +78,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     name: "Fleets of clients",
     // Three rounds with the default of 10,000 clients would take half of the summary's time.
     benchmarks: ["fleet --clients 2000"],
-    env: { QUORATE_BENCH_TTL_MS: "10000" },
+    env: { QUORATE_BENCH_TTL_MS: "25000" },
     needs: ["debian", "etcd", "zookeeper"],
     peers: () => ({ ...etcd(), ZooKeeper: "ZooKeeper 3.9" }),
   },
