@@ -108,7 +108,7 @@ export async function ethersSession(application: Application, token: Compiled): 
     const wallet = new Wallet(key, provider);
     const factory = new ContractFactory(JSON.stringify(token.abi), token.bytecode, wallet);
     const contract = await factory.deploy(9n);
-    await contract.deploymentTransaction()!.wait(confirmations);
+    await contract.deploymentTransaction()!.wait(confirmations, TIMEOUT_MS);
     const transfer = contract.getFunction("transfer");
     const gasLimit = await transfer.estimateGas(RECIPIENT, 7n);
     const { gasPrice } = await provider.getFeeData();
@@ -119,7 +119,7 @@ export async function ethersSession(application: Application, token: Compiled): 
       await wallet.sendTransaction({ ...PAYMENT, type: 0, gasPrice }),
       await wallet.sendTransaction({ ...PAYMENT, type: 1, gasPrice, accessList }),
     ];
-    const receipts = await Promise.all(responses.map((response) => response.wait(confirmations)));
+    const receipts = await Promise.all(responses.map((response) => response.wait(confirmations, TIMEOUT_MS)));
     const results = receipts.map((receipt) => [receipt?.status, receipt?.type]);
     assert.deepEqual(results, [
       [1, 2],
