@@ -17,6 +17,7 @@ declare -A recipes=(
   [buf]="from_npm @bufbuild/buf@1.76.0 @bufbuild/protoc-gen-es@2.17.0" # For tools/protobuf.mjs.
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
+  [debian-host]="debian_system bookworm 20 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
@@ -74,7 +75,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
+on_request=(debian-host etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
 on_request+=({mariadb,mysql,postgres}-{oldest,newest} postgres-14 verrou)
 
 debian_packages=(
@@ -164,6 +165,18 @@ from_debian_suite() {
   use_debian_suite "$1" deb
   unpack_debian_packages "${@:2}"
   rm -r apt
+}
+
+# Builds a minimal Debian system in the folder `root`, which tests/src/hosts boots. The arguments are the Debian release,
+# the version of Node.js for /usr/local, and further packages. The packages' scripts change only that folder.
+debian_system() {
+  use_debian_suite "$1" deb
+  unpack_debian_packages mmdebstrap
+  unshare --mount --pid --fork --mount-proc usr/bin/mmdebstrap --quiet --mode=root --variant=apt --include="${*:3}" \
+    --aptopt='APT::Sandbox::User "root"' "$1" root apt/sources/debian.list
+  from_conda "nodejs=$2"
+  cp -a env/{bin,lib} root/usr/local
+  rm -r apt env usr
 }
 
 # Unpacks the MariaDB of another Debian release. Its programs start through that release's own loader and C library.

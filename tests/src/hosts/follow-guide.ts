@@ -1,8 +1,9 @@
 /**
  * Follows docs/operating/deployment.md as a reader would: it types the page's own code blocks on a workstation and four
- * hosts, and checks what the text promises. The programs in tests/stand-ins replace SSH and systemd.
+ * hosts, and checks what the text promises. Each machine runs Debian's own systemd and OpenSSH.
  *
- * This program must run in new namespaces: see `deployment-guide.long.test.ts`. Its argument is an empty directory.
+ * This program must run in new namespaces: see `deployment-guide.clients.test.ts`. Its arguments are an empty
+ * directory and an empty cgroup.
  */
 
 import assert from "node:assert/strict";
@@ -42,38 +43,54 @@ const [KILL = "", WRITE = "", RESTART = ""] = stepsOf("6. Test a failover", 3);
 const [CERTIFY = "", APPLICATION = ""] = stepsOf("7. Connect your application", 2);
 const [BACKUP = ""] = stepsOf("8. Take a backup", 1);
 const [COPY_N4 = "", JOIN = "", ADD = ""] = stepsOf("Add a host later", 3);
+const [SYSTEM_SERVICE = ""] = stepsOf("Run it as a system service", 1);
 
-const directory = process.argv[2]!;
+/** Returns the first command in the guide's running text that starts with these words. */
+function inlineCommand(start: string): string {
+  return new RegExp(`\`(${start}[^\`]*)\``).exec(GUIDE)?.[1] ?? assert.fail(`the guide has no command "${start}"`);
+}
+
+const READ_LOG = inlineCommand("journalctl --user");
+const SYSTEM_INIT = inlineCommand("sudo -u quorate");
+
+const [directory = "", cgroup = ""] = process.argv.slice(2);
 const hosts = new Hosts();
 await hosts.open(directory);
-fs.chmodSync(directory, 0o755);
-// The user may have no right to read the clone, so the programs are copied.
-fs.cpSync(path.join(ROOT, "tests/stand-ins"), path.join(directory, "stand-ins"), { recursive: true });
-const desk = new Machine(hosts, directory, "desk", "10.0.0.100");
-const founders = [1, 2, 3].map((i) => new Machine(hosts, directory, `n${i}`, `10.0.0.${i}`));
-const n4 = new Machine(hosts, directory, "n4", "10.0.0.4");
+const registry = new LocalRegistry();
+const desk = new Machine(hosts, directory, cgroup, "desk", "10.0.0.100");
+const founders = [1, 2, 3].map((i) => new Machine(hosts, directory, cgroup, `n${i}`, `10.0.0.${i}`));
+const n4 = new Machine(hosts, directory, cgroup, "n4", "10.0.0.4");
 
 try {
   await deploy();
   await failOver();
   await use();
+  await supervise(founders[0]!, "systemctl --user", READ_LOG);
+  await refuseWrongSettings(founders[0]!);
   await grow();
+  await deployAsSystemService();
+  await supervise(founders[0]!, "sudo systemctl", "sudo journalctl -u quorate");
 } catch (error) {
-  for (const { name, journal } of [...founders, n4]) console.log(`log of ${name}:\n${journal}`);
+  for (const host of [...founders, n4]) {
+    host.allowSudo();
+    const { stdout } = await host.try("sudo journalctl | grep -i quorate");
+    console.log(`log of ${host.name}:\n${stdout}`);
+  }
   throw error;
-} finally {
-  hosts.close();
 }
+// This is the first process of its PID namespace, so its exit also ends the machines.
+process.exit(0);
 
 async function deploy(): Promise<void> {
+  const machines = [desk, ...founders, n4];
+  for (const machine of machines) await machine.boot();
   const tarball = await packInto(directory);
-  const registry = new LocalRegistry();
   await registry.start(tarball, hosts.ownAddress);
-  for (const machine of [desk, ...founders, n4]) {
-    await machine.type(`test "$(id -u)" != 0; cp ${tarball} .; echo registry=${registry.url} >.npmrc`);
+  for (const machine of machines) {
+    fs.copyFileSync(tarball, path.join(machine.home, path.basename(tarball)));
+    await machine.type(`test "$(id -u)" != 0; echo registry=${registry.url} >.npmrc`);
     await machine.type(INSTALL);
   }
-  registry.close();
   for (const [file] of GUIDE.matchAll(/deploy\/[\w.-]+/g)) {
     await desk.type(`test -f .local/lib/node_modules/quorate/${file}`);
   }
@@ -113,6 +130,34 @@ async function use(): Promise<void> {
   assert.notEqual(anonymous.status, 0, "a client without a certificate is served");
 }
 
+/** Checks that a unit reloads its node, stops it cleanly, and starts it again after a crash and after a reboot. */
+async function supervise(host: Machine, systemctl: string, readLog: string): Promise<void> {
+  await hasGreeting(host);
+  await host.type(`${systemctl} reload quorate`);
+  await eventually(host, `${readLog} | grep "were reloaded"`);
+
+  await host.type(`${systemctl} stop quorate`);
+  assert.equal(await host.type(`${systemctl} show -P Result quorate`), "success\n");
+  await host.type(`${systemctl} start quorate`);
+  await hasGreeting(host);
+
+  await host.type(`${systemctl} kill --signal=KILL quorate`);
+  await hasGreeting(host);
+  assert.equal(await host.type(`${systemctl} show -P NRestarts quorate`), "1\n");
+
+  await host.boot();
+  await hasGreeting(host);
+  await leaderOf(3);
+}
+
+/** Checks that systemd does not keep restarting a node whose settings are wrong, and that the log names the mistake. */
+async function refuseWrongSettings(host: Machine): Promise<void> {
+  await host.type("sed -i.good s/rejoin/rejion/ quorate/node.json; systemctl --user restart quorate");
+  await eventually(host, `systemctl --user is-failed quorate; ${READ_LOG} | grep rejion`);
+  await host.type("mv quorate/node.json.good quorate/node.json; systemctl --user start quorate");
+  await leaderOf(3);
+}
+
 /** Adds a host. Before that, it checks the guide's claim that a node rejoins by itself after it has lost its disk. */
 async function grow(): Promise<void> {
   const n2 = founders[1]!;
@@ -128,6 +173,19 @@ async function grow(): Promise<void> {
   await eventually(desk, `${ADD.trim()} || quorate members $CLUSTER | grep n4`);
   await hasGreeting(n4);
   await leaderOf(4);
+}
+
+/** Takes the hosts back to the end of step 3, and founds a new cluster with the system unit. */
+async function deployAsSystemService(): Promise<void> {
+  for (const host of [...founders, n4]) await host.type("systemctl --user disable --now quorate; rm -r quorate/data");
+  for (const host of founders) {
+    host.allowSudo();
+    await host.type("sudo cp .npmrc /root");
+    await host.type(SYSTEM_SERVICE);
+  }
+  await founders[0]!.type(SYSTEM_INIT);
+  await leaderOf(3);
+  await eventually(desk, WRITE);
 }
 
 function configure(host: Machine): Promise<string> {

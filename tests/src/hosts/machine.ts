@@ -1,4 +1,4 @@
-/** A simulated machine on which a user without root types commands: a network namespace and a home directory. */
+/** A Debian 12 machine for tests. It boots its own systemd in a container, and a user types commands on it over SSH. */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -6,44 +6,79 @@ import fs from "node:fs";
 import path from "node:path";
 
 import type { Hosts } from "@quorate/testkit/hosts";
-import { type Ran, run } from "@quorate/testkit/programs";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program, type Ran, run } from "@quorate/testkit/programs";
 
-import { COMMAND_MS } from "../package/installed-package.ts";
+import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
 
-/** The user and group id of `nobody`. */
-const USER = 65_534;
+const BOOT = path.join(ROOT, "tests/src/hosts/boot.sh");
+const USER = "ada";
+
+/**
+ * Creates the user's account. All machines start from one image and so have the same SSH host key. That key also serves
+ * as the user's key, which lets the user log in from any machine to any other.
+ */
+const CREATE_USER = `
+  useradd --shell /bin/bash ${USER}
+  mkdir -m 700 /home/${USER} /home/${USER}/.ssh
+  cd /home/${USER}/.ssh
+  cp /etc/ssh/ssh_host_ed25519_key id_ed25519
+  cp /etc/ssh/ssh_host_ed25519_key.pub authorized_keys
+  echo "* $(cat authorized_keys)" >known_hosts
+  chown -R ${USER}: /home/${USER}`;
 
 export class Machine {
   readonly name: string;
   readonly address: string;
+  /** The path at which the test can read and write the user's home directory. */
   readonly home: string;
-  /** The command line that opens a shell of the user on this machine. */
-  private readonly login: readonly string[];
+  private readonly root: string;
+  private readonly cgroup: string;
+  private readonly sshAddress: string;
+  private container: Program | undefined;
 
   /**
-   * @param directory - Holds the home directories of all machines, and the programs in `stand-ins`.
+   * Prepares the machine's network and disk. The disk is an overlay, so the installed image never changes.
+   *
+   * @param directory - Holds the disks of all machines.
+   * @param cgroup - The directory of the test's own cgroup, below which the machine gets its cgroups.
    */
-  constructor(hosts: Hosts, directory: string, name: string, address: string) {
+  constructor(hosts: Hosts, directory: string, cgroup: string, name: string, address: string) {
     this.name = name;
     this.address = address;
-    this.home = path.join(directory, address);
+    this.cgroup = cgroup;
     hosts.add(name);
+    this.sshAddress = hosts.clientAddress(name);
     execFileSync("ip", ["-n", name, "address", "add", `${address}/24`, "dev", "peers"]);
-    fs.mkdirSync(this.home);
-    fs.chownSync(this.home, USER, USER);
-    const search = [path.join(directory, "stand-ins"), path.dirname(process.execPath), "/usr/bin", "/bin"];
-    const asUser = ["setpriv", `--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"];
-    const variables = [`HOME=${this.home}`, `HOMES=${directory}`, `PATH=${search.join(":")}`];
-    const environment = ["env", "-i", ...variables];
-    const shell = ["bash", "--norc", "-euo", "pipefail", "-c"];
-    this.login = [...hosts.runOn(name), ...asUser, ...environment, ...shell];
+
+    const disk = path.join(directory, name);
+    for (const part of ["root", "changes", "work"]) fs.mkdirSync(path.join(disk, part), { recursive: true });
+    this.root = path.join(disk, "root");
+    this.home = path.join(this.root, "home", USER);
+    const layers = `lowerdir=${peerFile("debian-host", "root")},upperdir=${disk}/changes,workdir=${disk}/work`;
+    execFileSync("mount", ["-t", "overlay", "-o", layers, "none", this.root]);
+    fs.writeFileSync(path.join(this.root, "etc/hostname"), `${name}\n`);
+    fs.writeFileSync(path.join(this.root, "etc/hosts"), `127.0.0.1 localhost\n127.0.1.1 ${name}\n`);
+    execFileSync("chroot", [this.root, "sh", "-ec", CREATE_USER]);
   }
 
-  /** Runs shell commands in the home directory. The guide's variables last until the next call, as in one terminal. */
+  /** Boots the machine, or reboots it if it is running. Nobody logs in, because a login starts the user's services. */
+  async boot(): Promise<void> {
+    await this.container?.killed();
+    this.container = new Program(BOOT, [this.name, this.root, fs.mkdtempSync(path.join(this.cgroup, this.name))]);
+    await this.container.prints(/Reached target .*Multi-User/, COMMAND_MS);
+  }
+
+  /** Lets the user run any command with `sudo`. Until then, the user has no way to become root. */
+  allowSudo(): void {
+    fs.writeFileSync(path.join(this.root, "etc/sudoers.d", USER), `${USER} ALL=(ALL) NOPASSWD: ALL\n`);
+  }
+
+  /** Logs in, runs shell commands and logs out. The guide's variables last until the next call, as in one terminal. */
   try(commands: string): Promise<Ran> {
-    const script = `cd; touch .session; . ./.session; trap 'declare -p PATH \${!CLUSTER*} > ~/.session' EXIT\n${commands}`;
-    const [program = "", ...args] = this.login;
-    return run(program, [...args, script], "", COMMAND_MS);
+    const session = "touch .session; . ./.session; trap 'declare -p PATH ${!CLUSTER*} > ~/.session' EXIT";
+    const ssh = [`--userspec=${USER}`, this.root, "ssh", this.sshAddress];
+    return run("chroot", [...ssh, `set -euo pipefail; ${session}\n${commands}`], "", COMMAND_MS);
   }
 
   /** Runs shell commands that must succeed, and returns their output. */
@@ -51,11 +86,5 @@ export class Machine {
     const { status, stdout, stderr } = await this.try(commands);
     assert.equal(status, 0, `on ${this.name}:\n${commands}\n${stdout}${stderr}`);
     return stdout;
-  }
-
-  /** What the node on this machine has logged. */
-  get journal(): string {
-    const file = path.join(this.home, "journal");
-    return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
   }
 }
