@@ -51,6 +51,7 @@ function inlineCommand(start: string): string {
 }
 
 const READ_LOG = inlineCommand("journalctl --user");
+const READ_SYSTEM_LOG = inlineCommand("sudo journalctl");
 const SYSTEM_INIT = inlineCommand("sudo -u quorate");
 
 const [directory = "", cgroup = ""] = process.argv.slice(2);
@@ -69,7 +70,7 @@ try {
   await refuseWrongSettings(founders[0]!);
   await grow();
   await deployAsSystemService();
-  await supervise(founders[0]!, "sudo systemctl", "sudo journalctl -u quorate");
+  await supervise(founders[0]!, "sudo systemctl", READ_SYSTEM_LOG);
 } catch (error) {
   for (const host of [...founders, n4]) {
     host.allowSudo();
@@ -144,6 +145,10 @@ async function supervise(host: Machine, systemctl: string, readLog: string): Pro
   await host.type(`${systemctl} kill --signal=KILL quorate`);
   await hasGreeting(host);
   assert.equal(await host.type(`${systemctl} show -P NRestarts quorate`), "1\n");
+
+  // This reload reaches the node before the node has installed its handler for SIGHUP.
+  await host.type(`${systemctl} restart quorate; ${systemctl} reload quorate`);
+  await hasGreeting(host);
 
   await host.boot();
   await hasGreeting(host);

@@ -52,7 +52,9 @@ export class Machine {
     execFileSync("ip", ["-n", name, "address", "add", `${address}/24`, "dev", "peers"]);
 
     const disk = path.join(directory, name);
-    for (const part of ["root", "changes", "work"]) fs.mkdirSync(path.join(disk, part), { recursive: true });
+    // The changes are kept in memory, because an overlay cannot store them on another overlay, such as /tmp in Docker.
+    execFileSync("mount", ["--mkdir", "-t", "tmpfs", "none", disk]);
+    for (const part of ["root", "changes", "work"]) fs.mkdirSync(path.join(disk, part));
     this.root = path.join(disk, "root");
     this.home = path.join(this.root, "home", USER);
     const layers = `lowerdir=${peerFile("debian-host", "root")},upperdir=${disk}/changes,workdir=${disk}/work`;
