@@ -163,7 +163,7 @@ export class Faults {
     };
   }
 
-  /** Resets come in addition to the other faults, so that a test without sockets spends none of its faults on them. */
+  /** Resets TCP connections at random. Resets are drawn apart from the other faults, so a test without sockets gets no fewer of those. */
   private randomResets(): (host: NodeId) => void {
     const { world } = this;
     const random = world.random("resets");

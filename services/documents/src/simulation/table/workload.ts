@@ -45,8 +45,10 @@ interface Instance {
 }
 
 const LIMITS = { unusedMs: 300, quietMs: 1500, tailBytes: 500, crowdedBytes: 1 << 20 };
-/** The longest time that a request or an answer usually travels, and the longest after which a failed write commits. */
-const [TRAVEL_MS, LATE_MS] = [30, 1500];
+/** The longest network delay of an ordinary request to the database, or of its answer. */
+const TRAVEL_MS = 30;
+/** A write that seemed to fail, because its answer never came, may still commit up to this much later. */
+const LATE_MS = 1500;
 /** Snapshots and large documents travel for longer, so that exchanges overtake them. */
 const TRANSFER_MS = 120;
 
