@@ -12,7 +12,10 @@ export const SCHEMA = "quorate_client";
 const ADVISORY = 0x51554f52;
 /** A page ends after this many rows, or with the row that reaches this many bytes. */
 const PAGE = { rows: 2000, bytes: 2 ** 20 };
-/** The settings of the two functions that are called from outside. */
+/**
+ * The settings of the two SQL functions that are called directly. The helper functions inherit these settings from
+ * their caller.
+ */
 const SETTINGS = `SET search_path = ${SCHEMA}, pg_temp ${FUNCTION_SETTINGS}`;
 
 const { define, index } = statementsIn(SCHEMA);

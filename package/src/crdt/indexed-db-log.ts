@@ -45,7 +45,8 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
         store.getAllKeys(range),
         ...updates.map((update) => store.add(update)),
       ]);
-      // Tell the other tabs twice. This tab may be closed before the commit, but the first message may overtake the write.
+      // Tell the other tabs both now and after the commit. The first message is needed because this tab may be closed
+      // before the commit, and the second because the first may arrive before the write is visible.
       if (isWrite) tellTabs();
       const [unread, keys, ...added] = await transaction.catch((error: unknown) => {
         if (!isConnected(database)) reportLoss?.();

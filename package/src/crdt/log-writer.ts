@@ -45,7 +45,8 @@ export class LogWriter {
   /** Takes an update of the replica, and returns whether it needs a round to be saved. */
   add(update: Uint8Array): boolean {
     if (this.logged.has(update)) return false;
-    // Copy it, because its owner may reuse the buffer, and because IndexedDB stores the whole buffer behind a view.
+    // Copy the update, because its owner may reuse the buffer, and because IndexedDB stores the whole buffer behind a
+    // view.
     this.unsaved.push(new Uint8Array(update));
     return true;
   }

@@ -66,7 +66,8 @@ async function load<Value, Handle>(
   const log = await openIndexedDbLog(name);
   try {
     const replica = new StoredReplica(type, log, await log.exchange(0, []), settings);
-    // Let the replica's first round end, so that the page's first edit is written at once. It reports a failure itself.
+    // Wait for the replica's first round, so that the page's first edit does not queue behind that round. If the round
+    // fails, the replica reports the error itself.
     await replica.saved().catch(() => {});
     return replica;
   } catch (error) {

@@ -58,8 +58,9 @@ export class Search {
   }
 
   /**
-   * Repeats one seed of a search. The search's first seed usually fills all caches, so we try that short past first. Only
-   * if the seed then passes do we run all the seeds before it.
+   * Repeats one seed of a search. Its failure may depend on caches that earlier seeds have filled. The search's first
+   * seed usually fills them all, so we begin by running just that seed beforehand. Only if the failure does not appear
+   * then do we run all the earlier seeds.
    */
   async repeat(seed: number, first: number, count: number): Promise<void> {
     if (seed < first || seed >= first + count) return this.run(seed, 1);

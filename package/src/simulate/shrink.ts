@@ -11,7 +11,10 @@ import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
 const MOST_RUNS = 300;
-/** With a real database it also stops after this many steps, because a run that hangs until its time limit takes seconds. */
+/**
+ * With a real database, shrinking also stops after this many steps, because a run that hangs until its time limit takes
+ * seconds.
+ */
 const MOST_DATABASE_STEPS = 60_000;
 /** A fault that is shorter than this is not shortened further. */
 const BRIEF_MS = 100;

@@ -169,7 +169,7 @@ class SocketStream implements EndHandler {
     // An agent may outlive the run. It drops an idle socket only if that is not writable.
     if (socket.listenerCount("agentRemove") > 0)
       running.run(this.process, () => Object.assign(socket, { writable: false }).emit("agentRemove"));
-    // The host may be crashing within a callback of the parser.
+    // Free the parser later, because the host may have crashed inside one of that parser's callbacks.
     setImmediate(freeParser, socket);
   }
 }

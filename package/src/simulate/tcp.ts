@@ -61,7 +61,9 @@ export class Tcp {
   /** Whether the host has listened, and whether a client has tried to connect to it, in any of its starts during this run. */
   readonly history: { hasListened: boolean; wasDialed: boolean };
   readonly process: Owner;
-  /** Each function answers a connection that waits for the first listener. */
+  /**
+   * Connections that have arrived before the process began to listen. Each is kept as the function that will answer it.
+   */
   private readonly early = new Set<() => void>();
   private lastPort = 49_151;
 
@@ -132,7 +134,9 @@ export class End {
   /** The set in which that process lists this end. */
   private listed: Set<End> | undefined;
   private hasEnded = false;
-  /** How many bytes this end has sent that the peer's code has not read, and what waits for that number to fall. */
+  /**
+   * How many bytes this end has sent that the peer's code has not read yet. The sender waits while there are too many.
+   */
   private unread = 0;
   private onRoom: (() => void) | undefined;
 

@@ -96,8 +96,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Takes an offered state, unless the changes that this member lacked have begun to arrive since it asked. Then it is
-   * merely behind in reading them, and a state would put it further behind.
+   * Accepts another member's offer of its whole state, unless the missing changes have begun to arrive in the meantime.
+   * In that case this member is merely slow in reading them, and a state transfer would put it further behind.
    */
   onOffer(ctx: Ctx, from: NodeId, gaps: readonly Dot[] | undefined, replica: Replica): void {
     if (gaps === undefined || gaps.some((dot) => !replica.hasSeen(dot))) this.transfer.start(ctx, from);

@@ -17,7 +17,10 @@ import type { Ctx, Piece, Pull } from "./vocabulary.ts";
 
 /** The receiver gives a transfer up after this many intervals without any data from the sender. */
 const SILENT_TICKS = 10;
-/** Either side gives it up after this many intervals without progress. A slow receiver may have a long queue. */
+/**
+ * Either side gives a transfer up after this many intervals without progress. The limit is high because pieces may wait
+ * in a slow receiver's queue for a long time.
+ */
 const PATIENCE_TICKS = 60;
 /** An answer has this many bytes of state for each byte of changes since the previous answer. */
 const STATE_PER_CHANGE = 4;

@@ -74,8 +74,8 @@ const FRAME_BYTES = 256 << 20;
 /** Messages to a slow member are dropped while more than this many bytes are unsent. Protocols tolerate that (K3). */
 const UNSENT_BYTES = 32 << 20;
 /**
- * A seed that has sent this many receipts, one after the other, has had enough round trips to connect back. With fewer,
- * it may merely have frozen.
+ * After this many receipts in a row, a seed has had enough time to connect back to a joining member. A seed that has
+ * sent fewer may merely have frozen, so its silence does not show that the member is unreachable.
  */
 const RECEIPTS = 5;
 /** A seed replaces its older connections to a joining member at that member's third greeting. */

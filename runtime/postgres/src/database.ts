@@ -65,7 +65,10 @@ interface Pool {
 }
 
 const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
-/** The same before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION` with a warning. */
+/**
+ * Takes the place of {@link BEGIN} before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION`
+ * with a warning.
+ */
 const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
 /** How many queries run at once, besides an urgent one. */
 const CONNECTIONS = 3;
@@ -278,7 +281,7 @@ export class Database {
     const run = (): Promise<string | undefined> => {
       onSend?.();
       if (parameter === undefined) return connection.query(`${BEGIN}; ${statements}`, wait);
-      // The comment is an instruction for Pgpool-II.
+      // The SQL comment tells Pgpool-II to send the statement to the primary.
       return connection.queryAfter(SET_ISOLATION, `/*NO LOAD BALANCE*/ ${statements}`, parameter, wait);
     };
     try {

@@ -97,7 +97,8 @@ export class PostgresDocuments {
   private callOf<Request, Answer>(
     send: (database: Database, request: Request) => Promise<Answer>,
   ): TableCall<Request, Answer> {
-    // Each call schedules the next, so they would otherwise keep the async context of some caller for ever.
+    // Leave the caller's async context. Each call to the table schedules the next, so the chain of calls would
+    // otherwise keep that context alive for ever.
     return (request, reply, fail) =>
       detached(
         () =>

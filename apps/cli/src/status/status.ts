@@ -67,7 +67,10 @@ interface Chain {
   readonly age: number;
   /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
   readonly overdue: number;
-  /** Whether all nodes are unhealthy for a reason that none of their replicated groups gives, which leaves the chain. */
+  /**
+   * Whether all nodes are unhealthy although none of their replicated groups gives a reason. The chain must then be the
+   * cause.
+   */
   readonly isUnserved: boolean;
 }
 

@@ -150,7 +150,8 @@ export class Database {
     if (this.created.has(name)) await this.dropDatabase(name);
     await admin.query(`CREATE DATABASE ${name} TEMPLATE ${template}`).catch((cause: pg.DatabaseError) => {
       if (cause.code !== OBJECT_IN_USE) throw cause;
-      // Dropping the template will end those connections, and their uncaught errors may hide ours. So we also warn.
+      // `setup` has left connections to the template open. Dropping the template will end them, and their uncaught
+      // errors may hide the error that we throw here. So we print a warning too.
       const text = "postgres.setup must close its connections, for example with await pool.end()";
       process.emitWarning(text, "SimulationWarning");
       throw new TypeError(text, { cause });
@@ -167,7 +168,10 @@ export class Database {
     this.created.delete(name);
   }
 
-  /** Returns whether the snapshot knows of all that the sessions have left behind. */
+  /**
+   * Ends the last run's sessions, and rolls back its prepared transactions. Returns false if there are large objects,
+   * which the snapshot cannot restore.
+   */
   private async endSessions(): Promise<boolean> {
     // The waiting backends go first, because they would continue as soon as the others release their locks.
     for (const backend of this.used) if (backend.isBusy) await this.release(backend);

@@ -42,7 +42,7 @@ const RESET_SESSION =
 
 const BLOCKERS = `
   SELECT pid, pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) AS blockers FROM unnest($1::int[]) pid`;
-/** The same, but without the blockers that are only ahead in a lock's queue. */
+/** Like `BLOCKERS`, but lists only the backends that hold a lock, and not those that are merely ahead in its queue. */
 const HOLDERS = `
   WITH locks AS (SELECT pid, granted,
     (locktype, database, relation, page, tuple, virtualxid, transactionid, classid, objid, objsubid)::text AS target FROM pg_locks)
@@ -149,13 +149,17 @@ class PostgresHost {
     if (await this.unblock(blockers)) await this.settle();
   }
 
-  /** Does one thing after which more statements may run, and returns false if there is none. */
+  /**
+   * Frees some locks, by closing a session that has ended or by breaking a deadlock. Returns false if neither is
+   * needed.
+   */
   private async unblock(blockers: Blockers): Promise<boolean> {
     const ended = [...this.sessions].find(({ isOver }) => isOver);
     if (ended !== undefined) await this.close(ended);
     else if (this.victimOf(blockers) === undefined) return false;
     else {
-      // The server resolves a cycle that only goes through a queue by itself, after a real second, and aborts nobody.
+      // If a cycle exists only because of the order in a lock's queue, PostgreSQL reorders that queue after a real
+      // second, and aborts nobody. So we choose a victim only from a cycle among the locks' holders.
       const victim = this.victimOf(await this.blockers("holders", [...blockers.keys()]));
       await victim?.cancel("40P01", "deadlock detected");
     }
@@ -175,7 +179,8 @@ class PostgresHost {
         "blockers",
         busy.map(({ backend }) => backend!.pid),
       );
-      // The server looks at one backend after the other, so an answer about several counts only if it comes twice.
+      // PostgreSQL inspects the backends one after the other, so its answer is no consistent snapshot. If several
+      // backends are busy, we trust an answer only when we get it twice in a row.
       const answer = JSON.stringify([...blockers]);
       const isQuiet = [...blockers.values()].every((pids) => pids.length > 0);
       // What a backend sent before it began to wait may still be unread in its socket. Node reads it before an immediate.
@@ -188,7 +193,8 @@ class PostgresHost {
   private async blockers(name: "blockers" | "holders", pids: readonly number[]): Promise<Blockers> {
     const query = { name, text: name === "blockers" ? BLOCKERS : HOLDERS, values: [pids] };
     const { rows } = await this.database.monitor.query<{ pid: number; blockers: number[] }>(query);
-    // A process that is not ours, such as autovacuum, will release its lock in real time. Zero is a prepared transaction.
+    // Ignore blockers outside the simulation, such as autovacuum, because they release their locks in real time. The
+    // pid 0 stands for a prepared transaction, which belongs to the simulation.
     const isOurs = (pid: number): boolean =>
       pid === 0 || [...this.sessions].some(({ backend }) => backend?.pid === pid);
     return new Map(rows.map(({ pid, blockers }) => [pid, blockers.filter(isOurs)]));

@@ -74,8 +74,9 @@ export function openDatabase(name: string, stores: readonly string[], storeOptio
 /** Whether a connection still accepts transactions. A browser may close one without the `close` event. */
 export function isConnected(database: Database): boolean {
   try {
-    // A transaction without stores is always refused, but a closed connection gives another error. A real one would make
-    // the next write wait, and Chromium does not name a full quota as the cause if a waiting write fails.
+    // We probe with a transaction that has no stores. The browser always refuses it, but with a different error if the
+    // connection is closed. A valid transaction would make the next write wait, and if a waiting write fails, Chromium
+    // does not say that a full quota was the cause.
     database.transaction([], "readonly", {});
   } catch (error) {
     if (asError(error).name === "InvalidStateError") return false;

@@ -62,7 +62,8 @@ export class Inquiries {
     const { gateway } = this.options;
     if (!gateway.feed.hasHook) return { type: "done", value: [] };
     if (!(await this.catchUp())) return { type: "unavailable" };
-    // The leader's list comes last and so prevails. This node's own stands in for it if the leader does not answer.
+    // Only the leader knows of failed calls, so its entries override this node's. If the leader does not answer, this
+    // node's list is used alone.
     const ofLeader = await this.askAll("failures", "");
     const all = new Map([...gateway.feed.undelivered(), ...ofLeader].map((each) => [each.document, each]));
     return { type: "done", value: mostFailed([...all.values()]) };

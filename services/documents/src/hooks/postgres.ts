@@ -79,7 +79,10 @@ export function postgresHooks(
     WHERE ${name} = $1 AND xmin::text = $${written.length + 2} RETURNING xmin::text`;
   // When PostgreSQL restarts, the connections that these hooks have left idle report errors. Without a listener, those end the process.
   if (database.listenerCount?.("error") === 0) database.on?.("error", () => {});
-  /** The last write of each row that had nothing but the written version. A later version can overwrite it unread. */
+  /**
+   * For each document, the version that we last wrote to its row, and the row's `xmin` after that write. If the `xmin`
+   * is unchanged, nobody else has written the row, so a later version can overwrite it without reading its content.
+   */
   const writes = new Map<string, { readonly xmin: string; readonly version: number }>();
   /** Reads a row, but leaves out its content if it still has the given `xmin`. */
   const rowOf = async (document: string, xmin = ""): Promise<Row | undefined> => {

@@ -95,7 +95,7 @@ export class ClusterLog implements DocumentLog {
     });
   }
 
-  /** A member has all documents, so the name does not matter. */
+  /** Makes a linearizable read. A cluster's member stores all documents, so it does not need the document's name. */
   catchUp(_name: string | undefined, reply: (isCurrent: boolean) => void): void {
     this.calls.read("linearizable", ({ type }) => reply(type === "done"));
   }

@@ -27,7 +27,10 @@ interface Limits {
   readonly unusedMs: number;
   /** A document gets a snapshot after this long without an entry. */
   readonly quietMs: number;
-  /** Until then, it gets one only when its entries are larger than both this and its last snapshot. */
+  /**
+   * While a document keeps changing, it gets a snapshot only when its entries are larger than both this and its last
+   * snapshot.
+   */
   readonly tailBytes: number;
   /** Once the followed documents take this much, those that nobody has open are forgotten as soon as possible. */
   readonly crowdedBytes: number;
@@ -89,7 +92,7 @@ export class FollowedDocuments {
     return followed !== undefined;
   }
 
-  /** Keeps a wanted document out of the exchanges from now on. */
+  /** Has a wanted document fetched by a call of its own, so that its size or its failure cannot hold up the exchanges. */
   setApart(name: string): void {
     if (this.wanted.delete(name)) this.separate.add(name);
   }
@@ -183,7 +186,8 @@ export class FollowedDocuments {
   private snapshotOf(name: string): DueSnapshot {
     const [{ documents, clock, limits }, followed] = [this.options, this.all.get(name)!];
     const { lastChange, tailBytes } = followed;
-    // The document gives way to the others before it is packed, because packing may fail too.
+    // Move the document to the end of the queue before packing it. If packing throws, the other documents then still
+    // get their snapshots.
     this.all.delete(name);
     this.all.set(name, followed);
     const pauseMs = Math.min(limits.quietMs, RETRY_MS * 2 ** followed.attempts++);

@@ -10,7 +10,10 @@ import { ANSWER_BYTES, BACKLOG_NAMES, INSTANCE_MS, LARGE_BYTES, TRIM_MS } from "
 export const SCHEMA = "quorate_documents";
 /** The advisory lock with which writers take turns. Its bytes spell "QDOC". */
 const WRITING = 0x51444f43;
-/** An answer of this length fits into the buffers of a socket. */
+/**
+ * The longest answer to a write. It must fit into a socket's buffers, so that PostgreSQL can commit even if the
+ * instance has frozen.
+ */
 const SHORT_BYTES = 32 << 10;
 /** An answer has no further documents once those in it have this many bytes. */
 const PAGE_BYTES = 8 << 20;

@@ -97,7 +97,7 @@ export class TableLog implements DocumentLog {
   private readonly dueMs = { heartbeat: 0, messages: Infinity, poll: Infinity };
   private retryMs = -Infinity;
   private grewMs = -Infinity;
-  /** It is set once the instance leaves, and is called when the database knows that. */
+  /** Set when the instance begins to leave, and called once the database has recorded its departure. */
   private onLeft: (() => void) | undefined;
   private isClosed = false;
 
@@ -266,7 +266,7 @@ export class TableLog implements DocumentLog {
   /** Puts together all that is ready to be written. Returns undefined if there is nothing. */
   private takeWrite(): TableWrite | undefined {
     const [{ clock, documents }, { followed, dueMs }] = [this.options, this];
-    // A timer may fire a little early.
+    // Count what is due within 2 ms as due now, because a timer may fire a little early.
     const nowMs = clock.now() + 2;
     const isHeartbeat = nowMs >= dueMs.heartbeat;
     const batch = new TableBatch();
@@ -276,7 +276,8 @@ export class TableLog implements DocumentLog {
       const missing = documentsOf(call.command).filter((name) => !followed.use(name));
       if (missing.length === 0) batch.add(call, documents.revocations);
     }
-    // This is the only safe moment to forget documents, because no write waits for its entries.
+    // Documents may be forgotten only here, between two writes. While a write is under way, the instance needs its
+    // documents to learn the commands' results.
     if (isHeartbeat) followed.sweep(this.isLeader, (name) => needed.has(name) || this.listener.isOpen(name));
     if (batch.calls.size === 0 && !isHeartbeat && nowMs < dueMs.messages) return undefined;
     if (isHeartbeat) dueMs.heartbeat = clock.now() + HEARTBEAT_MS;
@@ -405,7 +406,7 @@ export class TableLog implements DocumentLog {
     if (this.reads.delete(read) && !this.guarded(() => read.reply(isCurrent))) this.guarded(() => read.reply(false));
   }
 
-  /** Reports the error of a callback, and returns whether there was none. */
+  /** Runs a callback, and returns whether it has succeeded. If it throws, the error is reported instead of passed on. */
   private guarded(callback: () => void): boolean {
     try {
       callback();

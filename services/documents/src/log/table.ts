@@ -42,7 +42,7 @@ export interface TableWrite {
   readonly revocations: readonly Pick<Revocation, "scope" | "name">[];
   /** Bytes for the other instances. */
   readonly messages: Uint8Array | undefined;
-  /** `staying` is a heartbeat. */
+  /** `staying` is the instance's heartbeat, and `leaving` removes it from the running instances. */
   readonly presence: "staying" | "leaving" | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface TableRequest extends Pick<News, "era" | "position"> {
   readonly hasHook: boolean;
   /** The epoch of the last revocation that the instance knows. */
   readonly epoch: number;
-  /** It is not executed if the instance has to start over. */
+  /** What to write. The database skips the write if the instance has to start over. */
   readonly write?: TableWrite | undefined;
   /** The documents to return. The list is empty in a request with a `write`. */
   readonly fetch: readonly string[];
@@ -69,7 +69,7 @@ export interface FetchedDocument {
   readonly entries: readonly Entry[];
 }
 
-/** What the database has at one moment, as far as the instance lacks it. */
+/** The part of the database's state that the instance has not seen yet. All fields describe the same moment. */
 export interface News {
   /** Changes whenever commits may have been lost. The same position may mean different entries in two eras. */
   readonly era: string;
@@ -96,7 +96,7 @@ export interface News {
 export interface TableAnswer {
   /** The position before the first of the written commands, or undefined if nothing was written. */
   readonly writtenAfter: number | undefined;
-  /** It may be left out in the answer to a write. The instance then has to read. */
+  /** The answer to a write may leave the news out. The instance then asks for them in an exchange without a write. */
   readonly news: News | undefined;
 }
 

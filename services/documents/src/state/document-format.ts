@@ -18,7 +18,7 @@ export interface WholeDocument {
 }
 
 interface Packed {
-  /** It is undefined if all commands for this name were refused. */
+  /** The document, or undefined if it does not exist because all commands for its name were refused. */
   readonly document: WholeDocument | undefined;
   /** The version number of the document's last change. */
   readonly lastChange: number;

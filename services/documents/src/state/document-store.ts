@@ -404,7 +404,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (command.type === "keep") document.keep(command.label);
     else {
       const update = document.delete(timeMs);
-      // A write that was computed before now has only its difference from the deleted content, so it must start again.
+      // A write of JSON that is under way holds only its difference from the content that we have just deleted. Raising
+      // the count makes that write start again.
       document.restores++;
       this.changes.add(command.name, "", timeMs);
       this.onUpdate(command.name, update);

@@ -19,8 +19,9 @@ export function rowOf(content: unknown): Uint8Array | undefined {
   }
   const text = JSON.stringify(content);
   const bytes = utf8(text);
-  // Derive the client id from the JSON, because a template is loaded again if its unedited document was unloaded, or was lost in a
-  // failover. A browser that still has the first copy then does not double it.
+  // Derive the client id from the JSON, so that loading the same template twice gives the same update. A template is
+  // loaded again if its unedited document was unloaded, or was lost in a failover. With another id, a browser that
+  // still has the first copy would show the content twice.
   const doc = new Doc({ client: crc32c(bytes) });
   writeContent(doc, JSON.parse(text) as Json);
   return doc.encode();

@@ -15,7 +15,7 @@ import {
 } from "../../log/table.ts";
 import type { Revocation } from "../../state/revocations.ts";
 
-/** What a standby gets. It is never changed in place. */
+/** The table's state, which a standby takes over in a failover. It is never changed in place. */
 interface Rows {
   readonly position: number;
   readonly trimmed: number;
@@ -28,12 +28,17 @@ interface Rows {
   readonly revocations: readonly Revocation[];
 }
 
-/** It is short, so that paused instances fall behind the trimming. */
+/**
+ * How long entries stay in the log. This is far shorter than in production, so that paused instances miss some entries.
+ */
 const TRIM_MS = 700;
 /** The answer to a write has no news if those have more entries than this. */
 const SHORT_ENTRIES = 3;
 const PAGE_DOCUMENTS = 2;
-/** It is low, so that many documents are fetched separately. */
+/**
+ * The size above which a document is fetched separately. This is far lower than in production, so that it happens
+ * often.
+ */
 const LARGE_BYTES = 150;
 
 export class MemoryTable {

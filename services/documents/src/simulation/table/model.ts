@@ -1,4 +1,7 @@
-/** What the documents must be. Each has a store of its own, which applies every committed entry, and never takes a snapshot or forgets. */
+/**
+ * The model against which the instances are checked. Each document has a store of its own, which applies every
+ * committed entry, and neither takes snapshots nor forgets anything.
+ */
 
 import { contentOf } from "@quorate/crdt/document";
 
