@@ -13,21 +13,23 @@ import { Validity } from "./validity.ts";
 
 const RECORD = "job.schedule/last-run";
 
-test("a job outlasts refusals of its election and of its record, and logs them", async (t) => {
-  const logger = new RecordingLogger();
-  const q = (await startNode(t)).client({ logger });
-  await q.put(RECORD, "something else");
-  const full = new QuorateError("refused", "database space exceeded");
-  t.mock.method(Etcd.prototype, "enqueue", () => Promise.reject(full), { times: 1 });
-  let runs = 0;
-  const job = q.every("job", 60_000, () => runs++);
-  await until(() => /delete it/.test(logger.lines.join()));
-  await q.delete(RECORD);
-  await until(() => runs > 0);
-  assert.match(logger.lines.join(), /space exceeded/);
-  await q.close();
-  await job;
-});
+for (const content of ["something else", '{"version":2,"due":0,"missed":0,"state":"ended"}']) {
+  test(`a job outlasts refusals of its election and of its record, and logs them: ${content}`, async (t) => {
+    const logger = new RecordingLogger();
+    const q = (await startNode(t)).client({ logger });
+    await q.put(RECORD, content);
+    const full = new QuorateError("refused", "database space exceeded");
+    t.mock.method(Etcd.prototype, "enqueue", () => Promise.reject(full), { times: 1 });
+    let runs = 0;
+    const job = q.every("job", 60_000, () => runs++);
+    await until(() => /delete it/.test(logger.lines.join()));
+    await q.delete(RECORD);
+    await until(() => runs > 0);
+    assert.match(logger.lines.join(), /space exceeded/);
+    await q.close();
+    await job;
+  });
+}
 
 test("a new cron schedule begins after the last run, even if this clock is behind, and sets no timer that overflows", async (t) => {
   const q = (await startNode(t)).client();

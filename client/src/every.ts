@@ -56,6 +56,8 @@ export interface Job {
 
 /** The record of the last run. Until a cron schedule has had a run, `due` is the time at which the schedule began. */
 interface LastRun {
+  /** The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise it. */
+  readonly version?: number;
   readonly due: number;
   readonly missed: number;
   /** A run that is still `claimed` under a later holder was interrupted. One that is `returned` has never begun. */
@@ -326,9 +328,14 @@ function parse(key: string, text: string | undefined): LastRun | undefined {
   if (text === undefined) return undefined;
   try {
     const run: LastRun = JSON.parse(text);
-    if (Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string") return run;
+    const hasFields =
+      Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string";
+    if (hasFields && (run.version ?? 1) === 1) return run;
   } catch {
     // The text is not a JSON object, which is reported like any other wrong value.
   }
-  throw new QuorateError("refused", `${key} does not contain the record of a scheduled run: delete it`);
+  throw new QuorateError(
+    "refused",
+    `${key} does not contain the record of a scheduled run: delete it, or upgrade Quorate if a later release wrote it`,
+  );
 }
