@@ -8,6 +8,7 @@
  *
  * Each row starts a new chain and measures 12 blocks by default, or 4 with `--quick`. The attacker runs on the same machine, so on
  * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
+ * Use `--blocks 60` for `slow-blocks`, because the attacker's first block alone can take longer than a default run.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
