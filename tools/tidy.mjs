@@ -149,7 +149,7 @@ const LAYERS = {
     "services/transactions",
     "services/zookeeper",
   ],
-  testkit: ["runtime/host", "runtime/http", "runtime/net", "runtime/service"],
+  testkit: ["kernel", "runtime/host", "runtime/http", "runtime/net", "runtime/service"],
   tests: [
     "kernel",
     "services/zookeeper",

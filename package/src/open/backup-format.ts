@@ -2,7 +2,7 @@
 
 import { QuorateError, waitFor } from "@quorate/calls";
 import { type BackupFormat, FrameWriter, readFrames } from "@quorate/host/portable";
-import { crc32c, decode, encode, list, struct, text, uint } from "@quorate/kernel";
+import { type Codec, crc32c, decode, encode, list, struct, text, uint } from "@quorate/kernel";
 
 import type { Chunks } from "./machine.ts";
 import type { Spool } from "./spool.ts";
@@ -25,7 +25,12 @@ const FORMAT: BackupFormat = {
   checksum: (bytes, before) => crc32c(bytes, 0, bytes.length, before),
 };
 const FRAME = { contents: 1, piece: 2, end: 3 } as const;
-const contentsCodec = struct<Contents>({ position: uint, version: uint, commands: uint, replaces: list(text) });
+export const contentsCodec: Codec<Contents> = struct<Contents>({
+  position: uint,
+  version: uint,
+  commands: uint,
+  replaces: list(text),
+});
 
 /** Yields the bytes of a backup. `pieces` are its chunks, as a `ChunkWriter` has packed them. */
 export async function* writeBackup(contents: Contents, pieces: Chunks): AsyncGenerator<Uint8Array, void> {

@@ -10,10 +10,17 @@ import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { testSamples } from "@quorate/testkit/samples";
 import { DEADLINE_MS } from "@quorate/testkit/wait";
 
 import { messagePortTransport, open, type OpenOptions, type Storage } from "../entries/consensus.ts";
+import { contentsCodec } from "./backup-format.ts";
 import { Journal } from "./members.fixture.ts";
+import { commandCodec, headerCodec } from "./snapshots.ts";
+
+testSamples("commands of open", commandCodec);
+testSamples("snapshot headers of open", headerCodec);
+testSamples("backup headers of open", contentsCodec);
 
 const LINES = ["in the snapshot", "in the log"] as const;
 

@@ -26,7 +26,12 @@ export interface Header {
   readonly commands: number;
 }
 
-const headerCodec = struct<Header>({ committed: uint, position: uint, version: uint, commands: uint });
+export const headerCodec: Codec<Header> = struct<Header>({
+  committed: uint,
+  position: uint,
+  version: uint,
+  commands: uint,
+});
 
 /** A command in a snapshot has its own version, because the version may have risen among a survivor's unconfirmed commands. */
 export const commandCodec: Codec<VersionedCommand> = struct<VersionedCommand>({ version: uint, bytes });

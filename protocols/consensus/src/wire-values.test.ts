@@ -1,12 +1,12 @@
 /** Sample values for encodings, and tests that every encoding must pass. */
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import fc from "fast-check";
 
 import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
+import { testSamples } from "@quorate/testkit/samples";
 
 import {
   type Configuration,
@@ -59,46 +59,8 @@ export const meta = plain<SnapshotMeta>({
   sealed: flag,
 });
 
-/** Returns a line of a file of samples: a value's encoding in hexadecimal, and then the value as JSON in ASCII. */
-function sampleLine<T>(codec: Codec<T>, value: T): string {
-  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-  const json = JSON.stringify(value, (_, part: unknown) => (part instanceof Uint8Array ? hex(part) : part)).replaceAll(
-    /[^ -~]/g,
-    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-  return `${hex(encode(codec, value))} ${json}`;
-}
-
-function fromHex<T>(codec: Codec<T>, line: string): T {
-  return decode(codec, Uint8Array.from(Buffer.from(line.split(" ")[0]!, "hex")));
-}
-
-function typeOf(value: unknown): unknown {
-  return (value as { readonly type?: unknown }).type;
-}
-
-/** Chooses three samples for each type of message or record. They are short, but not the shortest, whose lists are all empty. */
-function chooseSamples<T>(codec: Codec<T>, values: readonly T[]): string[] {
-  return [...new Set(values.map(typeOf))].flatMap((type) => {
-    const ofType = values.filter((value) => typeOf(value) === type);
-    const lines = ofType.map((value) => sampleLine(codec, decode(codec, encode(codec, value))));
-    lines.sort((a, b) => a.length - b.length);
-    return Array.from(new Set([0.1, 0.2, 0.3].map((rank) => lines[Math.floor(rank * lines.length)]!)));
-  });
-}
-
 export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<T>): void {
-  // A change to both the encoder and the decoder passes the other tests, but makes a release unable to read the disks and
-  // messages of the one before. CONTRIBUTING.md says when the samples may be written again.
-  test(`${title} are encoded as in the stored samples`, () => {
-    const file = new URL(`../samples/${title.toLowerCase().replaceAll(" ", "-")}.txt`, import.meta.url);
-    const drawn = fc.sample(values, { seed: 1, numRuns: 400 });
-    if (process.env["QUORATE_SAMPLES"] === "write") writeFileSync(file, `${chooseSamples(codec, drawn).join("\n")}\n`);
-    const lines = readFileSync(file, "utf8").trimEnd().split("\n");
-    for (const line of lines) assert.equal(sampleLine(codec, fromHex(codec, line)), line);
-    const stored = new Set(lines.map((line) => typeOf(fromHex(codec, line))));
-    for (const type of drawn.map(typeOf)) assert.ok(stored.has(type), `there is no sample of ${String(type)}`);
-  });
+  testSamples(title, codec);
 
   test(`${title} are decoded to themselves`, () => {
     fc.assert(fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)));

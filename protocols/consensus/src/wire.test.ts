@@ -6,11 +6,13 @@ import { test } from "node:test";
 import fc from "fast-check";
 
 import { type Codec, uint } from "@quorate/kernel";
+import { testSamples } from "@quorate/testkit/samples";
 
 import { initialConfiguration } from "./membership/changes.ts";
 import type { Message, RaftVocabulary, Record } from "./raft/messages.ts";
 import { messageCodec, recordCodec } from "./raft/wire.ts";
 import { type Batch, batchCodec } from "./replica/batch.ts";
+import { clusterSettingsCodec } from "./replica/cluster-settings.ts";
 import type {
   LeaderRequest,
   LeaderResponse,
@@ -149,6 +151,7 @@ examine("messages of a replica", replicaMessageCodec<RaftVocabulary>(messageCode
 examine("records of a replica", replicaRecordCodec<RaftVocabulary>(recordCodec), replicaRecord);
 examine("batches", batchCodec, batch);
 examine("outcomes", outcomeCodec(uint), outcome);
+testSamples("cluster settings", clusterSettingsCodec);
 
 test("tags do not change", () => {
   const t = { term: 0, round: 0, commit: 0, index: 0 };

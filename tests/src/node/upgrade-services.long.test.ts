@@ -15,7 +15,7 @@ import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testki
 import { keyOf, send } from "../ethereum/client-sessions.ts";
 import { unpack } from "./earlier-data.ts";
 import { quorate } from "@quorate/testkit/node-process";
-import { until } from "@quorate/testkit/wait";
+import { until, within } from "@quorate/testkit/wait";
 
 /**
  * The old data has two sets of entries with these names. The `checkpoint` entries were written before the nodes took
@@ -28,10 +28,10 @@ async function checkZooKeeper(cluster: Cluster, name: NodeName): Promise<void> {
   client.connect();
   try {
     for (const each of WRITTEN) {
-      const data = await new Promise((resolve) => {
+      const data = new Promise((resolve) => {
         client.getData(`/config/${each}`, (error, bytes) => resolve(error ?? bytes));
       });
-      assert.equal(String(data), each);
+      assert.equal(String(await within("ZooKeeper answers", data)), each);
     }
   } finally {
     client.close();

@@ -71,7 +71,7 @@ export type ServerCommand =
   /** Replaces the text of `/zookeeper/config` unconditionally. */
   | { readonly type: "configure"; readonly config: string };
 
-const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
+export const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
   open: [0, { timeoutMs: uint, password: binary, server: text }],
   resume: [1, { session: sessionIdCodec, timeoutMs: uint, password: binary, server: text }],
   renew: [2, { server: text, sessions: list(sessionIdCodec) }],

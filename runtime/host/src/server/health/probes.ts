@@ -25,7 +25,7 @@ const CHANNEL = 1002;
 const PROBE_MS = 1000;
 /** Number of round trips that are kept for each peer. */
 const KEPT = 15;
-const codec: Codec<Probe> = struct<Probe>({ isEcho: bool, sentMicros: uint, wallMs: int });
+export const probeCodec: Codec<Probe> = struct<Probe>({ isEcho: bool, sentMicros: uint, wallMs: int });
 
 export class Probes implements Receiver {
   private readonly clock: ClusterClock;
@@ -74,7 +74,7 @@ export class Probes implements Receiver {
   }
 
   accept(from: NodeId, reader: Reader): void {
-    const { isEcho, sentMicros, wallMs } = codec.read(reader);
+    const { isEcho, sentMicros, wallMs } = probeCodec.read(reader);
     if (!isEcho) {
       this.clock.record(from, wallMs);
       return this.send(from, true, sentMicros);
@@ -92,7 +92,7 @@ export class Probes implements Receiver {
    */
   private send(peer: NodeId, isEcho: boolean, sentMicros: number): void {
     if (!this.isUp(peer)) return;
-    this.transport?.send(peer, CHANNEL, codec, { isEcho, sentMicros, wallMs: Date.now() });
+    this.transport?.send(peer, CHANNEL, probeCodec, { isEcho, sentMicros, wallMs: Date.now() });
   }
 
   private isUp(peer: NodeId): boolean {

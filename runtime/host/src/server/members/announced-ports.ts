@@ -27,7 +27,11 @@ interface Announcement {
 /** The id that marks announcements on the transport. Groups have lower ids, so it cannot collide with theirs. */
 const CHANNEL = 1001;
 const portsCodec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
-const announcementCodec = struct<Announcement>({ ports: portsCodec, clientUrls: list(text), alias: text });
+export const announcementCodec: Codec<Announcement> = struct<Announcement>({
+  ports: portsCodec,
+  clientUrls: list(text),
+  alias: text,
+});
 
 export class AnnouncedPorts implements Receiver {
   readonly ports: Map<NodeId, Ports> = new Map();
