@@ -1,6 +1,6 @@
 /**
  * Compares every product with what its users would use instead, by running other benchmarks. It first installs the
- * systems to compare with, and then takes about 45 minutes on two cores.
+ * systems to compare with, and then takes about an hour on two cores.
  *
  *     npm run bench -w bench -- summary [--write] [--only locks,etcd]
  *
