@@ -6,6 +6,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 
 import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
+import { testSamples } from "@quorate/testkit/samples";
 
 import {
   type Configuration,
@@ -59,6 +60,8 @@ export const meta = plain<SnapshotMeta>({
 });
 
 export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<T>): void {
+  testSamples(title, codec);
+
   test(`${title} are decoded to themselves`, () => {
     fc.assert(fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)));
   });

@@ -1,0 +1,40 @@
+// A job that runs once per period, although the service has three instances, one of them shuts down, and a node crashes.
+//
+//     npm install quorate
+//     node scheduled-job.ts
+
+import { Cluster } from "quorate/testing";
+
+const cluster = await Cluster.start({ nodes: 3 });
+const done = new AbortController();
+const periods = new Set<number>();
+
+async function runInstance() {
+  const q = cluster.connect(); // in production: connect("10.0.0.1:7502,…"), also to a real etcd
+  const sendReport = async ({ due }: { due: number }) => {
+    console.log(periods.has(due) ? "a report was sent twice" : `report ${periods.add(due).size}`);
+    if (periods.size === 2) {
+      console.log("this instance shuts down");
+      void q.close(); // as at SIGTERM: the next instance takes over after this run
+    }
+    if (periods.size === 4) {
+      console.log("the leader of the cluster crashes");
+      await cluster.crash(await cluster.leader());
+    }
+    if (periods.size === 6) done.abort();
+  };
+  await q.every("reports", 250, sendReport, { signal: done.signal });
+}
+
+await Promise.all([runInstance(), runInstance(), runInstance()]);
+await cluster.close();
+
+// Prints:
+// report 1
+// report 2
+// this instance shuts down
+// report 3
+// report 4
+// the leader of the cluster crashes
+// report 5
+// report 6
