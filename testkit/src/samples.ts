@@ -19,6 +19,11 @@ import { type Codec, decode, encode, MalformedInput, Reader } from "@quorate/ker
 const [OUTER_TAGS, INNER_TAGS] = [256, 24];
 /** Bytes that complete a truncated encoding. Zeros make all further fields empty, and ones give each list one item. */
 const PADDINGS = [Buffer.alloc(400, 0), Buffer.alloc(400, 1)];
+/**
+ * The search also tries these in each place, because small values look the same in many encodings. They are variable-length
+ * integers of 9, 41 and 62 bits, and the text "é" with its length.
+ */
+const WIDE_VALUES = ["ad02", "818283848526", "818283848586878829", "02c3a9"].map((hex) => Buffer.from(hex, "hex"));
 
 /**
  * Registers a test that the codec reads and writes each stored sample as before, and that each of its variants has a sample.
@@ -70,9 +75,10 @@ function explore<T>(codec: Codec<T>): readonly T[] {
 
 function* mutationsOf(encoding: Uint8Array, from: number): Generator<{ input: Uint8Array; at: number }> {
   for (let at = from; at < encoding.length; at++) {
-    for (let byte = 0; byte < (at === 0 ? OUTER_TAGS : INNER_TAGS); byte++) {
+    const tags = Array.from({ length: at === 0 ? OUTER_TAGS : INNER_TAGS }, (_, byte) => Uint8Array.of(byte));
+    for (const replacement of [...tags, ...WIDE_VALUES]) {
       for (const padding of PADDINGS) {
-        yield { input: Buffer.concat([encoding.subarray(0, at), Uint8Array.of(byte), padding]), at };
+        yield { input: Buffer.concat([encoding.subarray(0, at), replacement, padding]), at };
       }
     }
   }
@@ -80,13 +86,12 @@ function* mutationsOf(encoding: Uint8Array, from: number): Generator<{ input: Ui
 
 /**
  * Adds the variants in a value to `seen`, and returns whether any was new. A variant is a field, such as `put.prevKv`, together
- * with the word that it holds (a union's type, or one of an enumeration), or else with whether it is empty.
+ * with the kind of value that it holds.
  */
 function addVariants(seen: Set<string>, value: unknown, field = ""): boolean {
   const before = seen.size;
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) {
-    const isWord = typeof value === "string" && /^[a-z]/i.test(value);
-    seen.add(`${field} ${isWord ? value : Boolean(ArrayBuffer.isView(value) ? value.byteLength : value)}`);
+    seen.add(`${field} ${kindOf(value)}`);
   } else if (Array.isArray(value)) {
     seen.add(field);
     for (const item of value) addVariants(seen, item, field);
@@ -96,6 +101,17 @@ function addVariants(seen: Set<string>, value: unknown, field = ""): boolean {
     for (const [key, part] of Object.entries(value)) addVariants(seen, part, `${owner}.${key}`);
   }
   return seen.size > before;
+}
+
+/** Returns a word (a union's type, or one of an enumeration) as it is, and sorts all other values by their size. */
+function kindOf(value: unknown): string {
+  if (typeof value === "string" && /^[a-z]/i.test(value)) return value;
+  if (value === "é") return "not ASCII";
+  if (typeof value === "number" || typeof value === "bigint") {
+    const bits = [53, 32, 7].find((power) => Math.abs(Number(value)) >= 2 ** power);
+    if (bits !== undefined) return `over ${bits} bits`;
+  }
+  return (ArrayBuffer.isView(value) ? value.byteLength : value) ? "small" : "empty";
 }
 
 function lineOf<T>(codec: Codec<T>, value: T): string {
