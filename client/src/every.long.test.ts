@@ -13,7 +13,10 @@ import { Validity } from "./validity.ts";
 
 const RECORD = "job.schedule/last-run";
 
-for (const content of ["something else", '{"version":2,"due":0,"missed":0,"state":"ended"}']) {
+for (const [content, advice] of [
+  ["something else", /: delete it/],
+  ['{"version":2,"due":0,"missed":0,"state":"ended"}', /: upgrade Quorate/],
+] as const) {
   test(`a job outlasts refusals of its election and of its record, and logs them: ${content}`, async (t) => {
     const logger = new RecordingLogger();
     const q = (await startNode(t)).client({ logger });
@@ -22,7 +25,7 @@ for (const content of ["something else", '{"version":2,"due":0,"missed":0,"state
     t.mock.method(Etcd.prototype, "enqueue", () => Promise.reject(full), { times: 1 });
     let runs = 0;
     const job = q.every("job", 60_000, () => runs++);
-    await until(() => /delete it/.test(logger.lines.join()));
+    await until(() => advice.test(logger.lines.join()));
     await q.delete(RECORD);
     await until(() => runs > 0);
     assert.match(logger.lines.join(), /space exceeded/);

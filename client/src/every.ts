@@ -326,16 +326,16 @@ function claim(last: LastRun | undefined, schedule: Schedule, now: number): Last
 /** Reads a record. A later release may add fields to it, so only the fields that this release uses are checked. */
 function parse(key: string, text: string | undefined): LastRun | undefined {
   if (text === undefined) return undefined;
+  let problem = "does not contain the record of a scheduled run: delete it";
   try {
     const run: LastRun = JSON.parse(text);
     const hasFields =
       Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string";
-    if (hasFields && (run.version ?? 1) === 1) return run;
+    // Do not advise deleting such a record, because the upgraded instances could then repeat a run.
+    if ((run.version ?? 1) !== 1) problem = "was written by a later release: upgrade Quorate on this instance";
+    else if (hasFields) return run;
   } catch {
     // The text is not a JSON object, which is reported like any other wrong value.
   }
-  throw new QuorateError(
-    "refused",
-    `${key} does not contain the record of a scheduled run: delete it, or upgrade Quorate if a later release wrote it`,
-  );
+  throw new QuorateError("refused", `${key} ${problem}`);
 }

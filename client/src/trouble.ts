@@ -25,7 +25,7 @@ export class Trouble {
     if (code === "closed" || performance.now() - this.warnedAt < REPEAT_MS) return;
     this.warnedAt = performance.now();
     this.isReported = true;
-    const problem = code === "refused" ? "is refused by the server" : "cannot reach the server";
+    const problem = code === "refused" ? "is refused" : "cannot reach the server";
     this.logger.warn({ code }, `${this.activity} ${problem}, and keeps trying: ${summary}`);
   }
 
