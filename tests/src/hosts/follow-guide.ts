@@ -194,7 +194,7 @@ async function deployAsSystemService(): Promise<void> {
 }
 
 function configure(host: Machine): Promise<string> {
-  return host.type(CONFIGURE.replace(/^.*/, `NAME=${host.name} ADDRESS=${host.address}`));
+  return host.type(CONFIGURE.replace("=n1", `=${host.name}`).replace("=10.0.0.1", `=${host.address}`));
 }
 
 /** Repeats commands until they succeed, because they may meet an election. Returns their output. */
