@@ -237,7 +237,7 @@ export class Faults {
   private reset(listed: Listed): void {
     const { node, way } = listed.fault;
     const all = this.world.nodes.has(node) ? tcpOf(this.world, node)!.ends : [];
-    // Spare the connections within one host, because they do not cross the network.
+    // Leave the connections within one host alone, because they do not cross the network.
     const ends = [...all].filter(({ peer }) => peer.host !== node).slice(way === "both" ? 0 : -1);
     if (ends.length === 0) return;
     const text = ends.length > 1 ? "connections are reset" : `connection to ${ends[0]!.peer.host} is reset`;

@@ -68,7 +68,7 @@ interface Chain {
   /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
   readonly overdue: number;
   /**
-   * Whether all nodes are unhealthy although none of their replicated groups gives a reason. The chain must then be the
+   * Whether all nodes are unhealthy although their consensus groups report no problem. The Ethereum chain must then be the
    * cause.
    */
   readonly isUnserved: boolean;

@@ -92,7 +92,7 @@ export class FollowedDocuments {
     return followed !== undefined;
   }
 
-  /** Has a wanted document fetched by a call of its own, so that its size or its failure cannot hold up the exchanges. */
+  /** Marks a document to be fetched in a separate call, so that a large or unreadable one cannot delay the edits of all others. */
   setApart(name: string): void {
     if (this.wanted.delete(name)) this.separate.add(name);
   }

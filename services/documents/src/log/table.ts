@@ -96,7 +96,7 @@ export interface News {
 export interface TableAnswer {
   /** The position before the first of the written commands, or undefined if nothing was written. */
   readonly writtenAfter: number | undefined;
-  /** The answer to a write may leave the news out. The instance then asks for them in an exchange without a write. */
+  /** What the instance has not seen yet. If the answer to a write leaves this out, the instance reads it in a further call. */
   readonly news: News | undefined;
 }
 
