@@ -10,25 +10,8 @@ export function report(title: string, rows: readonly Row[]): void {
   const columns = Object.keys(rows[0] ?? {});
   const cells = rows.map((row) => columns.map((column) => String(row[column] ?? "")));
   const widths = columns.map((column, i) => Math.max(column.length, ...cells.map((row) => row[i]!.length)));
-  printHead(title, columns, widths);
-  for (const row of cells) printLine(row, widths);
-}
-
-/** Returns a function that prints each row at once, for a long benchmark. A column is as wide as its name. */
-export function reporter(title: string): (row: Row) => void {
-  let isFirst = true;
-  return (row) => {
-    if (process.argv.includes("--json")) return report(title, [row]);
-    const widths = Object.keys(row).map(({ length }) => length);
-    if (isFirst) printHead(title, Object.keys(row), widths);
-    isFirst = false;
-    printLine(Object.values(row).map(String), widths);
-  };
-}
-
-function printHead(title: string, columns: readonly string[], widths: readonly number[]): void {
   console.log(`\n${title}\n`);
-  for (const row of [columns, widths.map((width) => "-".repeat(width))]) printLine(row, widths);
+  for (const row of [columns, widths.map((width) => "-".repeat(width)), ...cells]) printLine(row, widths);
 }
 
 function printLine(cells: readonly string[], widths: readonly number[]): void {

@@ -5,6 +5,8 @@ import { report } from "./report.ts";
 
 /** The name under which a benchmark records this checkout's results. All other systems are compared with this one. */
 export const OURS = "Quorate";
+/** The name for Quorate under easier conditions, in a benchmark that shows what the harder ones cost. */
+export const BASELINE = "baseline";
 
 export interface Measurement {
   /** What was measured, in the words that the page of benchmarks shows. */

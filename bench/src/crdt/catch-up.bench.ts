@@ -119,7 +119,7 @@ function measure(system: string, open: (observer: () => void) => Pair): void {
   let observed = 0;
   const pair = open(() => (observed += 1));
   for (let i = 0; i < ITEMS; i++) pair.insert(i, `item ${i}`);
-  samples.addDetail(system, "download of the whole list", pair.catchUp(), "bytes");
+  samples.add(system, "download of the whole list", pair.catchUp(), "bytes");
   const missing = (name: string, edit: () => void): void => {
     edit();
     samples.add(system, `download of ${name}`, pair.catchUp(), "bytes");
@@ -130,7 +130,7 @@ function measure(system: string, open: (observer: () => void) => Pair): void {
   missing("a missed removal", () => pair.remove(anywhere(3)));
   const live = (round: number): void => pair.live(() => pair.set(anywhere(round), `live ${round}`));
   microseconds(1000, (round) => live(1000 + round));
-  samples.addDetail(system, "CPU time: edit, send, merge, observe", microseconds(1000, live), "µs");
+  samples.add(system, "CPU time for an edit to reach a connected client", microseconds(1000, live), "µs");
   missing("a missed edit, after 2,000 edits", () => pair.set(anywhere(4), "changed"));
   missing("a missed edit, after 2,000 edits and a restart", () => {
     pair.set(anywhere(5), "changed");
@@ -140,7 +140,7 @@ function measure(system: string, open: (observer: () => void) => Pair): void {
     pair.set(anywhere(round), `missed ${round}`);
     pair.catchUp();
   });
-  samples.addDetail(system, "CPU time: edit, catch up, observe", catchingUp, "µs");
+  samples.add(system, "CPU time for an edit and a catch-up", catchingUp, "µs");
   assert.deepEqual(...pair.values());
   assert.ok(observed > 2000);
 }

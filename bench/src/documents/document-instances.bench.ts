@@ -35,7 +35,7 @@ interface Case {
 }
 
 const CASES: Readonly<Record<string, Case>> = {
-  few: { documents: 5 },
+  few: { documents: 3 },
   many: { documents: 21 },
   cursors: { documents: 21, hasCursors: true },
   pgbouncer: { documents: 21, isPooled: true },

@@ -83,7 +83,7 @@ export async function measureTyping(
         await pause(settings.storeMs ?? 0);
         samples.add(name, `CPU time per edit, ${editors}`, (1e6 * (cpuSeconds(pids) - before)) / letters, "µs");
         samples.add(name, `median delay of an edit, ${editors}`, percentile(delays, 0.5), "ms");
-        samples.addDetail(name, `p99 delay of an edit, ${editors}`, percentile(delays, 0.99), "ms");
+        samples.add(name, `p99 delay of an edit, ${editors}`, percentile(delays, 0.99), "ms");
         samples.add(
           name,
           `memory, ${counted(settings.documents, "open document")}`,

@@ -5,8 +5,8 @@
  *
  *     npm run bench -w bench -- etcd-lists [--beside DIR] [--only start|lists|small] [--quick]
  *
- * DIR is another checkout of this repository, installed and built. The two checkouts take turns, and each row gives the
- * medians and their ratio. `--quick` makes only one round.
+ * It takes turns with a real etcd, and with the built checkout of this repository that `--beside` names.
+ * `--quick` makes only one round.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,10 +15,11 @@ import { parseArgs } from "node:util";
 import { METHODS } from "@quorate/etcd/wire";
 import { anonymousMegabytes } from "@quorate/testkit/anonymous-memory";
 import { commandIn } from "@quorate/testkit/node-process";
+import { etcdProgram } from "@quorate/testkit/peers/installed";
 import { argumentsOf } from "@quorate/testkit/programs";
 import { Servers, withServers } from "@quorate/testkit/servers";
 
-import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
+import { cpuSeconds, hasEtcd, HOST, nextPortBase } from "../clusters.ts";
 import type { Unit } from "../figures.ts";
 import { CHECKOUTS } from "../package/installed.ts";
 import { Samples } from "../samples.ts";
@@ -31,15 +32,18 @@ const KEYS = 40_000;
 const VALUE_BYTES = 1000;
 const ALL = { key: Buffer.from("/registry/items/"), rangeEnd: Buffer.from("/registry/items0") };
 
+/** A program and its first arguments, to which etcd's flags are appended. */
+type Command = readonly [string, ...string[]];
+
 /** The results of one round, by the names of their rows. */
 type Results = Readonly<Record<string, readonly [number, Unit]>>;
 
-/** Freshly launched processes of `quorate etcd`, which found a new cluster. */
+/** Freshly launched processes of `quorate etcd` or of etcd, which found a new cluster. */
 class Members extends Servers<number> {
-  readonly name = "quorate etcd";
+  readonly name = "etcd";
   readonly ports: readonly number[];
 
-  constructor(command: string, count: number) {
+  constructor(command: Command, count: number) {
     super(HOST);
     const base = nextPortBase();
     this.ports = Array.from({ length: count }, (_, member) => base + 2 * member);
@@ -54,7 +58,7 @@ class Members extends Servers<number> {
         "--initial-advertise-peer-urls": `http://${HOST}:${port + 1}`,
         "--initial-cluster": cluster,
       });
-      this.add(member, this.spawn(member, [process.execPath, command, "etcd", ...flags]));
+      this.add(member, this.spawn(member, [...command, ...flags]));
     }
   }
 
@@ -62,14 +66,14 @@ class Members extends Servers<number> {
   readonly leader = (): Promise<number> => Promise.resolve(0);
 }
 
-function coldStart(command: string): Promise<Results> {
+function coldStart(command: Command): Promise<Results> {
   const launched = performance.now();
   return withServers(new Members(command, 3), async ({ ports }) => {
     return { "cold start to the first write": [(await firstWrite(ports)) - launched, "ms"] };
   });
 }
 
-function lists(command: string): Promise<Results> {
+function lists(command: Command): Promise<Results> {
   return withServers(new Members(command, 1), async (members) => {
     const pid = members.pids[0]!;
     await firstWrite(members.ports);
@@ -89,18 +93,18 @@ function lists(command: string): Promise<Results> {
       return 1000 * (cpuSeconds([pid]) - before);
     };
     const results: Results = {
-      "5 lists of values, CPU time": [await listMs(5, false), "ms"],
-      "10 lists of keys, CPU time": [await listMs(10, true), "ms"],
-      "anonymous memory, empty": [empty, "MB"],
-      "anonymous memory, filled": [filled, "MB"],
-      "anonymous memory, after the lists": [anonymousMegabytes(pid), "MB"],
+      "CPU time to list all values 5 times": [await listMs(5, false), "ms"],
+      "CPU time to list all keys 10 times": [await listMs(10, true), "ms"],
+      "memory of an empty member": [empty, "MB"],
+      "memory before the lists": [filled, "MB"],
+      "memory after the lists": [anonymousMegabytes(pid), "MB"],
     };
     connection.close();
     return results;
   });
 }
 
-function smallCalls(command: string): Promise<Results> {
+function smallCalls(command: Command): Promise<Results> {
   return withServers(new Members(command, 1), async ({ ports, pids }) => {
     await firstWrite(ports);
     const microseconds = async (call: Call): Promise<number> => {
@@ -135,12 +139,16 @@ const parts = [
   { name: "small", measure: smallCalls, rounds: 3 },
 ].filter(({ name }) => name === (flags.only ?? name));
 
+const systems = new Map<string, Command>(
+  CHECKOUTS.map(([name, checkout]) => [name, [process.execPath, commandIn(checkout), "etcd"]]),
+);
+if (hasEtcd()) systems.set("etcd", [etcdProgram("etcd")]);
+
 const samples = new Samples();
 for (const { measure, rounds } of parts) {
   for (let round = 0; round < (flags.quick === true ? 1 : rounds); round++) {
-    for (const [name, checkout] of CHECKOUTS) {
-      for (const [what, result] of Object.entries(await measure(commandIn(checkout))))
-        samples.add(name, what, ...result);
+    for (const [name, command] of systems) {
+      for (const [what, result] of Object.entries(await measure(command))) samples.add(name, what, ...result);
     }
   }
 }

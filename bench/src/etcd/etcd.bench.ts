@@ -34,7 +34,7 @@ async function compare(clusters: readonly Cluster[], operation: Operation): Prom
         if (errors > 0) console.error(`${cluster.name}, ${what}: ${errors} calls failed, and do not count`);
         samples.add(cluster.name, what, perSecond, "/s");
         samples.addDetail(cluster.name, `${what}: CPU time`, 1e6 / perCpuSecond, "µs");
-        samples.addDetail(cluster.name, `${what}: p99 latency`, p99, "ms");
+        samples.add(cluster.name, `${what}: p99 latency`, p99, "ms");
       }
     }
   }

@@ -23,8 +23,8 @@ export type LoadOptions = Call & {
   /** Number of calls in flight. */
   readonly clients: number;
   readonly durationMs: number;
-  /** Whether to end the load with the first successful call. */
-  readonly until?: "success";
+  /** Whether to end the load with the first answer, whether or not it is an error. */
+  readonly until?: "answer";
 };
 
 export interface LoadResult {
@@ -85,11 +85,11 @@ class Run {
   readonly samples: Float64Array;
   /** The encoded call, which every client repeats. */
   readonly frames: Buffer;
-  private onSuccess: (() => void) | undefined;
+  private onAnswer: (() => void) | undefined;
 
   constructor(options: LoadOptions) {
-    // A load that waits for one success is repeated while servers start, and must not take CPU time from them.
-    this.samples = new Float64Array(options.until === "success" ? 0 : MAX_SAMPLES);
+    // A load that waits for one answer is repeated while servers start, and must not take CPU time from them.
+    this.samples = new Float64Array(options.until === "answer" ? 0 : MAX_SAMPLES);
     this.frames = framesOf(options);
   }
 
@@ -100,7 +100,7 @@ class Run {
   finished({ durationMs, until }: LoadOptions): Promise<void> {
     return new Promise((resolve) => {
       setTimeout(resolve, durationMs);
-      if (until === "success") this.onSuccess = resolve;
+      if (until === "answer") this.onAnswer = resolve;
     });
   }
 
@@ -108,8 +108,8 @@ class Run {
     if (this.ended) return;
     if (this.calls < this.samples.length) this.samples[this.calls] = latencyMs;
     this.calls++;
-    if (ok) this.onSuccess?.();
-    else this.errors++;
+    if (!ok) this.errors++;
+    this.onAnswer?.();
   }
 }
 

@@ -1,14 +1,15 @@
 /**
  * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers pending.
- * For each attack we measure the rate of final transfers and the peak memory of the largest honest validator. Both are also
- * given as ratios to a run in which the fourth validator is merely stopped.
+ * For each attack we measure the rate of final transfers and the peak memory of the largest honest validator. The baseline
+ * is a run in which the fourth validator is merely stopped.
  * The first validator has a follower, which is the only node that lets the attacker's strangers in.
  *
  *     npm run bench -w bench -- ethereum-attack [--quick] [--blocks N] [--only ATTACK,…]
  *
- * Each row starts a new chain and measures 12 blocks by default, or 4 with `--quick`. The attacker runs on the same machine, so on
+ * Each of three rounds starts a new chain and measures 12 blocks by default. `--quick` has one round of 4.
+ * The attacker runs on the same machine, so on
  * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
- * Use `--blocks 60` for `slow-blocks`, because the attacker's first block alone can take longer than a default run.
+ * `slow-blocks` gets five times as many blocks, because the attacker's first block alone can take longer than a default run.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -18,8 +19,7 @@ import { parseArgs } from "node:util";
 import { MemoryPeak } from "@quorate/testkit/anonymous-memory";
 import { Program } from "@quorate/testkit/programs";
 
-import { cpuSeconds } from "../clusters.ts";
-import { reporter } from "../report.ts";
+import { BASELINE, OURS, Samples, setting } from "../samples.ts";
 import { Consortium } from "./ethereum-consortium.ts";
 import type { EthereumNode } from "./ethereum-nodes.ts";
 import { signTransfers } from "./ethereum-transactions.ts";
@@ -36,15 +36,17 @@ const { ATTACKS } = (await import(new URL("attacks.fixture.js", FIXTURES).href))
 
 /** The validators take turns, so only a multiple of four blocks has the same share of the attacker's turns in each run. */
 const BLOCKS = Number(values["blocks"] ?? (values["quick"] === true ? 4 : 12));
-/** A run ends after this time, even if the chain has not made its blocks. */
-const LIMIT_MS = 15_000 + BLOCKS * 1750;
+const ROUNDS = setting("ROUNDS", values["quick"] === true ? 1 : 3);
 /** The blocks before the measurement, in which the attack takes effect. */
 const WARM_BLOCKS = 2;
 const PENDING = 500;
 const POLL_MS = 50;
 
+const blocksFor = (attack: string): number => (attack === "slow-blocks" ? 5 * BLOCKS : BLOCKS);
+
 /** Keeps transfers pending at one node until the chain has made the blocks, or the time is up. */
-async function load(node: EthereumNode, pids: readonly number[]) {
+async function load(node: EthereumNode, pids: readonly number[], blocks: number) {
+  const limitMs = 15_000 + blocks * 1750;
   const look = async () => {
     const height = Number(await node.call("eth_blockNumber"));
     const final = Number(await node.call("eth_getTransactionCount", transfers[0]!.from, `0x${height.toString(16)}`));
@@ -53,7 +55,7 @@ async function load(node: EthereumNode, pids: readonly number[]) {
   const began = await look();
   const memory = new MemoryPeak(() => pids);
   let [first, last, sent] = [began, began, 0];
-  while (last.height < began.height + WARM_BLOCKS + BLOCKS && last.atMs < began.atMs + LIMIT_MS) {
+  while (last.height < began.height + WARM_BLOCKS + blocks && last.atMs < began.atMs + limitMs) {
     const batch = transfers.slice(sent, last.final + PENDING).map(({ raw }) => [raw]);
     sent += batch.length;
     if (batch.length > 0) await node.callAll("eth_sendRawTransaction", batch);
@@ -80,11 +82,11 @@ async function measure(attack: string) {
       programs.push(new Program(process.execPath, [ATTACKER, JSON.stringify(hostility)]));
       await programs.at(-1)!.prints(/attacking/, 60_000);
     }
-    const [beganMs, before] = [performance.now(), cpuSeconds(pids)];
-    const measured = await load(chain.node(0), pids);
+    const measured = await load(chain.node(0), pids, blocksFor(attack));
     const ended = programs.find(({ isEnded }) => isEnded);
     if (ended !== undefined) throw new Error(`a process has ended under ${attack}: ${ended.stderr}`);
-    return { ...measured, cores: (1000 * (cpuSeconds(pids) - before)) / (performance.now() - beganMs) };
+    console.error(`${attack}: ${measured.blocks} blocks, ${Math.round(measured.rate)} transfers per second`);
+    return measured;
   } finally {
     await chain.stop();
   }
@@ -93,20 +95,19 @@ async function measure(attack: string) {
 const attacks = typeof values["only"] === "string" ? values["only"].split(",") : Object.keys(ATTACKS);
 const unknown = attacks.find((attack) => !(attack in ATTACKS));
 if (unknown !== undefined) throw new Error(`there is no attack ${unknown}, only ${Object.keys(ATTACKS).join(", ")}`);
-const transfers = await signTransfers(PENDING * (WARM_BLOCKS + BLOCKS + 1), 0);
-const print = reporter("4 validators, bft, of which one attacks");
-let stopped: Awaited<ReturnType<typeof measure>> | undefined;
-for (const attack of ["stopped", ...attacks]) {
-  const measured = await measure(attack);
-  const { rate, megabytes, blocks, cores } = measured;
-  stopped ??= measured;
-  print({
-    "the fourth validator": attack,
-    blocks,
-    "transfers per s": Math.round(rate),
-    "rate ratio": (rate / stopped.rate).toFixed(2),
-    "peak MB": megabytes,
-    "memory ratio": (megabytes / stopped.megabytes).toFixed(2),
-    "honest cores": cores.toFixed(2),
-  });
+const transfers = await signTransfers(PENDING * (WARM_BLOCKS + Math.max(...attacks.map(blocksFor)) + 1), 0);
+const samples = new Samples();
+for (let round = 0; round < ROUNDS; round++) {
+  const stopped = await measure("stopped");
+  for (const attack of attacks) {
+    const name = attack.replace("-", " ");
+    for (const [system, { rate, megabytes }] of Object.entries({
+      [OURS]: await measure(attack),
+      [BASELINE]: stopped,
+    })) {
+      samples.add(system, `${name}: transfers`, rate, "/s");
+      samples.add(system, `${name}: peak memory`, megabytes, "MB");
+    }
+  }
 }
+samples.print("4 validators, bft, of which one attacks");

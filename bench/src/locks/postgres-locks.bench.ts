@@ -2,9 +2,9 @@
  * Measures the client on PostgreSQL, from the packed package, beside verrou with Knex on the same server. The two are warmed up and take
  * turns, and each cell is the median of their rounds with its range. Processor time is that of the client and the database together.
  *
- *     npm run bench -w bench -- postgres-locks [--quick]
+ *     npm run bench -w bench -- postgres-locks [--only locks|idle]
  *
- * It needs `npm run peers -- debian verrou`. `--quick` leaves out the idle instance, which takes three minutes.
+ * It needs `npm run peers -- debian verrou`. `idle` compares an idle instance behind PgBouncer with one that connects directly.
  * `QUORATE_BENCH_MS` is the length of a round (1,500).
  */
 
@@ -13,6 +13,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { parseArgs } from "node:util";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
@@ -20,15 +21,14 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import type { Quorate } from "quorate";
 
 import { cpuSecondsWithChildren } from "../clusters.ts";
-import { figure } from "../figures.ts";
 import { install, ROOT } from "../package/installed.ts";
-import { report, type Row } from "../report.ts";
-import { OURS, Samples, setting } from "../samples.ts";
+import { BASELINE, OURS, Samples, setting } from "../samples.ts";
 import type { Load } from "./callers.ts";
 import { startCallers, type System } from "./systems.ts";
 
 const ROUNDS = setting("ROUNDS", 5);
-const IDLE_SECONDS = 60;
+const IDLE_SECONDS = 20;
+const { only } = parseArgs({ strict: false, options: { only: { type: "string" } } }).values;
 const ms = setting("MS", 1500);
 
 const project = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
@@ -53,7 +53,7 @@ async function compare(who: string, load: Pick<Load, "callers" | "name">): Promi
 }
 
 /** Counts the messages that an idle instance sends, in the server's log. Then it measures how soon the instance reacts. */
-async function idle(way: string, address: string): Promise<Row> {
+async function idle(system: string, address: string): Promise<void> {
   const connect = (): Quorate => createRequire(path.join(project, "package.json"))("quorate").connect(address);
   const statements = (): number => server.log.split("LOG:  statement:").length;
   await using q = connect();
@@ -62,17 +62,18 @@ async function idle(way: string, address: string): Promise<Row> {
   await q.live("flags/", () => onFlag?.());
   await q.register("web", "10.0.0.5:80");
   await pause(5000);
-  const before = statements();
-  await pause(1000 * IDLE_SECONDS);
-  const perSecond = (statements() - before) / IDLE_SECONDS;
+  for (let round = 0; round < 3; round++) {
+    const before = statements();
+    await pause(1000 * IDLE_SECONDS);
+    samples.add(system, `sent in ${IDLE_SECONDS} idle seconds`, statements() - before, "statements");
+  }
 
   await using writer = connect();
-  const flags: number[] = [];
-  for (let n = 0; n < 15; n++) {
+  for (let n = 0; n < ROUNDS; n++) {
     await pause(500 * Math.random());
     const startMs = performance.now();
     await Promise.all([new Promise<void>((resolve) => (onFlag = resolve)), writer.put("flags/new", String(startMs))]);
-    flags.push(performance.now() - startMs);
+    samples.add(system, "time until a changed flag arrives", performance.now() - startMs, "ms");
   }
   const takeovers = Array.from({ length: ROUNDS }, async (_, n) => {
     const holder = connect();
@@ -82,14 +83,9 @@ async function idle(way: string, address: string): Promise<Row> {
     await pause(700 * n);
     const startMs = performance.now();
     await holder.close({ timeoutMs: 0 });
-    return (await next) - startMs;
+    samples.add(system, "time to take over a dead holder's lock", (await next) - startMs, "ms");
   });
-  return {
-    way,
-    "statements per s": perSecond.toFixed(2),
-    flag: figure(flags, "ms"),
-    takeover: figure(await Promise.all(takeovers), "ms"),
-  };
+  await Promise.all(takeovers);
 }
 
 try {
@@ -97,24 +93,24 @@ try {
   symlinkSync(peerFile("verrou", "node_modules/pg"), path.join(project, "node_modules/pg"));
   await server.start();
   const address = await server.addDatabase("app");
-  systems.push(
-    startCallers(OURS, "quorate", project, [address]),
-    startCallers("verrou", "verrou", peerFile("verrou", "."), [address]),
-  );
-  await compare("16 callers with separate locks", { callers: 16 });
-  await compare("one caller", { callers: 1 });
-  await compare("16 callers of one lock", { callers: 16, name: "hot" });
-  samples.print("locks taken and released on PostgreSQL");
-  for (const system of systems) system.stop();
-  if (!process.argv.includes("--quick")) {
+  if (only !== "idle") {
+    systems.push(
+      startCallers(OURS, "quorate", project, [address]),
+      startCallers("verrou", "verrou", peerFile("verrou", "."), [address]),
+    );
+    await compare("16 callers with separate locks", { callers: 16 });
+    await compare("one caller", { callers: 1 });
+    await compare("16 callers of one lock", { callers: 16, name: "hot" });
+    for (const system of systems) system.stop();
+  }
+  if (only !== "locks") {
     await server.configure("log_statement", "all");
     await pooler.start();
     const pooled = address.replace(new URL(address).host, new URL(pooler.url).host);
-    report("an idle instance with a job, a flag and a registration", [
-      await idle("directly", address),
-      await idle("PgBouncer", pooled),
-    ]);
+    await idle(OURS, pooled);
+    await idle(BASELINE, address);
   }
+  samples.print("The client on PostgreSQL");
 } finally {
   for (const system of systems) system.stop();
   await Promise.all([pooler.remove(), server.remove()]);

@@ -1,11 +1,11 @@
 /**
  * Measures `replicate` on three processes with synced writes. Needs Linux.
  *
- * - `callers`: the throughput of three callers on three instances, divided by their throughput on one instance.
- * - `queue`: the time for `push` and `shift` on 10,000 items, divided by the time on 10 items.
- * - `pause`: the longest time for which any instance's event loop is blocked. The state is 100 MB in a million records
- *   (`QUORATE_BENCH_MB` sets another size). Two instances write checkpoints, while the third restarts and receives a
- *   snapshot.
+ * - `callers`: the throughput of three callers on three instances and on a follower, beside their throughput on the leader.
+ * - `queue`: the time for `push` and `shift` on 10,000 items, beside the time on 10 items.
+ * - `pause`: the longest time for which any instance's event loop is blocked, while two instances write checkpoints and the
+ *   third restarts and receives a snapshot. The state is 100 MB in a million records (`QUORATE_BENCH_MB` sets another size),
+ *   beside a state of 5 MB.
  *
  *     npm run bench -w bench -- replicate [--only callers|queue|pause] [--quick] [--beside CHECKOUT]
  */
@@ -19,15 +19,16 @@ import { fileURLToPath } from "node:url";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 
-import { OTHER_CHECKOUT } from "../beside.ts";
-import { report, type Row } from "../report.ts";
+import { BASELINE, OURS, Samples, setting } from "../samples.ts";
+import { CHECKOUTS } from "./installed.ts";
 import type { Command, Order } from "./replicate-instance.ts";
 
 const NAMES = ["n1", "n2", "n3"] as const;
 const IS_QUICK = process.argv.includes("--quick");
-const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? (IS_QUICK ? 200 : 700));
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? (IS_QUICK ? 1 : 3));
-const STATE_MB = Number(process.env["QUORATE_BENCH_MB"] ?? (IS_QUICK ? 5 : 100));
+const ROUND_MS = setting("MS", IS_QUICK ? 200 : 700);
+const ROUNDS = setting("ROUNDS", IS_QUICK ? 1 : 3);
+const SMALL_MB = 5;
+const LARGE_MB = setting("MB", IS_QUICK ? 10 : 100);
 const COUNT: Command = { type: "count" };
 
 class Instances {
@@ -80,99 +81,74 @@ class Instances {
   }
 }
 
-/**
- * Returns the median result of each measurement. The measurements take turns, so that changes in the machine's load
- * affect all equally.
- */
-async function medians(...measurements: readonly (() => Promise<number>)[]): Promise<number[]> {
-  const samples = measurements.map((): number[] => []);
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [at, measure] of measurements.entries()) samples[at]!.push(await measure());
+async function withInstances<T>(checkout: string, use: (instances: Instances) => Promise<T>): Promise<T> {
+  const instances = new Instances(checkout);
+  try {
+    await Promise.all(NAMES.map((name) => instances.start(name)));
+    return await use(instances);
+  } finally {
+    await instances.stop();
   }
-  return samples.map((each) => each.toSorted((a, b) => a - b)[each.length >> 1]!);
 }
 
-async function measureCallers(instances: Instances): Promise<Row> {
+async function measureCallers(instances: Instances, samples: Samples): Promise<void> {
   // Warm up first, because the JIT compiler needs a few thousand commands.
-  await instances.rate(NAMES, 1, COUNT, 4 * ROUND_MS);
+  await instances.rate(NAMES, 1, COUNT, 20 * ROUND_MS);
   const [leader = "", follower = ""] = await instances.byRole();
-  const [onLeader = 0, onFollower = 0, spread = 0] = await medians(
-    () => instances.rate([leader], 3, COUNT),
-    () => instances.rate([follower], 3, COUNT),
-    () => instances.rate(NAMES, 1, COUNT),
-  );
-  return {
-    "all on the leader": Math.round(onLeader),
-    "all on a follower": Math.round(onFollower),
-    "one on each": Math.round(spread),
-    "ratio to the leader": (spread / onLeader).toFixed(2),
-    "ratio to the mean instance": ((3 * spread) / (onLeader + 2 * onFollower)).toFixed(2),
-  };
+  for (let round = 0; round < ROUNDS; round++) {
+    const onLeader = await instances.rate([leader], 3, COUNT);
+    for (const [where, names] of Object.entries({ "a follower": [follower], "three instances": NAMES })) {
+      const what = `commands, 3 callers on ${where} instead of the leader`;
+      samples.add(OURS, what, await instances.rate(names, 3 / names.length, COUNT), "/s");
+      samples.add(BASELINE, what, onLeader, "/s");
+    }
+  }
 }
 
-async function measureQueue(instances: Instances): Promise<Row> {
+async function measureQueue(instances: Instances, samples: Samples): Promise<void> {
   const [leader = ""] = await instances.byRole();
   const commandMs = async (length: number): Promise<number> => {
     await instances.ask(leader, { type: "execute", command: { type: "queue", length } });
     return 1000 / (await instances.rate([leader], 1, { type: "rotate" }));
   };
   await commandMs(10);
-  const [short = 0, long = 0] = await medians(
-    () => commandMs(10),
-    () => commandMs(10_000),
-  );
-  return { "10 items, ms": short.toFixed(2), "10,000 items, ms": long.toFixed(2), ratio: (long / short).toFixed(2) };
+  const what = "`push` and `shift`, 10,000 items instead of 10";
+  for (let round = 0; round < ROUNDS; round++) {
+    samples.add(OURS, what, await commandMs(10_000), "ms");
+    samples.add(BASELINE, what, await commandMs(10), "ms");
+  }
 }
 
-async function measurePause(instances: Instances): Promise<Row> {
-  const longestMs = async (by: "processor" | "clock"): Promise<number> => {
-    return Math.round(
-      Math.max(...(await Promise.all(NAMES.map((name) => instances.ask(name, { type: "pause", by }))))),
-    );
-  };
+async function measurePause(instances: Instances, samples: Samples, system: string, megabytes: number): Promise<void> {
+  const longestMs = async (by: "processor" | "clock"): Promise<number> =>
+    Math.max(...(await Promise.all(NAMES.map((name) => instances.ask(name, { type: "pause", by })))));
   const [leader = "", , last = ""] = await instances.byRole();
-  for (let part = 0; part < STATE_MB * 10; part++) {
+  for (let part = 0; part < megabytes * 10; part++) {
     await instances.ask(leader, { type: "execute", command: { type: "fill", part, records: 1000 } });
   }
-  const whileFilling = await longestMs("processor");
+  // Asking for the longest pause also starts the next measurement.
+  samples.addDetail(system, "longest pause while the state grows, CPU time", await longestMs("processor"), "ms");
   await longestMs("clock");
   await instances.kill(last);
   // Write enough to force a checkpoint, which deletes the earlier log. A checkpoint is due once the log has grown by
   // the size of the state.
-  for (let part = 0; part < STATE_MB * 10; part++) {
+  for (let part = 0; part < megabytes * 10; part++) {
     await instances.ask(leader, { type: "execute", command: { type: "scribble", bytes: 250_000 } });
   }
   await instances.start(last);
-  return {
-    "state, MB": STATE_MB,
-    "longest turn, ms": await longestMs("processor"),
-    "by the clock, ms": await longestMs("clock"),
-    "while it grew, ms": whileFilling,
-  };
+  const what = `longest pause, a state of ${LARGE_MB} MB instead of ${SMALL_MB} MB`;
+  samples.addDetail(system, `${what}, CPU time`, await longestMs("processor"), "ms");
+  samples.add(system, what, await longestMs("clock"), "ms");
 }
 
-const PARTS = {
-  callers: ["Commands per second of three callers", measureCallers],
-  queue: ["Time of a command with push and shift", measureQueue],
-  pause: ["The longest turn of the event loop, in processor time", measurePause],
-} as const;
-
-const only = process.argv.includes("--only") ? process.argv[process.argv.indexOf("--only") + 1] : undefined;
-const checkouts = {
-  this: fileURLToPath(new URL("../../..", import.meta.url)),
-  ...(OTHER_CHECKOUT && { other: OTHER_CHECKOUT }),
-};
-for (const [part, [title, measure]] of Object.entries(PARTS)) {
-  if (only !== undefined && only !== part) continue;
-  const rows: Row[] = [];
-  for (const [checkout, directory] of Object.entries(checkouts)) {
-    const instances = new Instances(directory);
-    try {
-      await Promise.all(NAMES.map((name) => instances.start(name)));
-      rows.push({ checkout, ...(await measure(instances)) });
-    } finally {
-      await instances.stop();
-    }
+const isWanted = (part: string): boolean => !process.argv.includes("--only") || process.argv.includes(part);
+for (const [name, checkout] of CHECKOUTS) {
+  const samples = new Samples();
+  if (isWanted("callers")) await withInstances(checkout, (instances) => measureCallers(instances, samples));
+  if (isWanted("queue")) await withInstances(checkout, (instances) => measureQueue(instances, samples));
+  for (let round = 0; isWanted("pause") && round < ROUNDS; round++) {
+    await withInstances(checkout, (instances) => measurePause(instances, samples, OURS, LARGE_MB));
+    await withInstances(checkout, (instances) => measurePause(instances, samples, BASELINE, SMALL_MB));
   }
-  report(title, rows);
+  samples.print(`replicate on three processes (${name})`);
 }

@@ -8,11 +8,13 @@
  */
 
 import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
 
 import { type Quorate, QuorateError } from "quorate";
 import { Cluster, simulate } from "quorate/testing";
 
-import { report } from "../report.ts";
+import { BASELINE, OURS, Samples, setting } from "../samples.ts";
 
 /** The controls that the real and the simulated cluster have in common. */
 interface AnyCluster {
@@ -21,7 +23,8 @@ interface AnyCluster {
   crash(name: string): unknown;
 }
 
-const DURATION_MS = 1000 * Number(process.env["QUORATE_BENCH_SECONDS"] ?? 60);
+const DURATION_MS = 1000 * setting("SECONDS", 60);
+const ROUNDS = setting("ROUNDS", 3);
 const WARM_SEEDS = 20;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -74,20 +77,33 @@ async function simulated(seeds: number): Promise<number> {
   return count;
 }
 
-async function measure(run: () => Promise<number>, runs: number) {
-  const begin = performance.now();
-  const count = await run();
-  return { count, ms: (performance.now() - begin) / runs };
+interface Measured {
+  readonly count: number;
+  readonly seconds: number;
 }
 
-const cold = await measure(() => simulated(1), 1);
-const warm = await measure(() => simulated(WARM_SEEDS), WARM_SEEDS);
-const real = await measure(onRealNodes, 1);
-const rows = Object.entries({
-  "real nodes": real,
-  "simulated, first seed of a process": cold,
-  "simulated, each later seed": warm,
-}).map(([run, { count, ms }]) => {
-  return { run, invoices: count, ms: Math.round(ms), "times faster": Math.round(real.ms / ms) };
-});
-report(`${DURATION_MS / 1000} s with three nodes, three clients and a leader's crash`, rows);
+async function measure(run: () => Promise<number>, runs: number): Promise<Measured> {
+  const begin = performance.now();
+  const count = await run();
+  return { count, seconds: (performance.now() - begin) / 1000 / runs };
+}
+
+if (process.argv.includes("--round")) {
+  const cold = await measure(() => simulated(1), 1);
+  const warm = await measure(() => simulated(WARM_SEEDS), WARM_SEEDS);
+  process.send!([cold, warm, await measure(onRealNodes, 1)]);
+} else {
+  const samples = new Samples();
+  for (let round = 0; round < ROUNDS; round++) {
+    // Each round has a new process, because only a process's first seed pays for loading and compiling the code.
+    const child = fork(new URL(import.meta.url), ["--round"]);
+    const [cold, warm, real]: [Measured, Measured, Measured] = (await once(child, "message"))[0];
+    for (const [seed, { seconds }] of Object.entries({ "first seed of a process": cold, "each later seed": warm })) {
+      samples.add(OURS, `time of the test, ${seed}`, seconds, "s");
+      samples.add(BASELINE, `time of the test, ${seed}`, real.seconds, "s");
+    }
+    samples.addDetail(OURS, "invoices in the test's own time", (1000 * warm.count) / DURATION_MS, "/s");
+    samples.addDetail(BASELINE, "invoices in the test's own time", (1000 * real.count) / DURATION_MS, "/s");
+  }
+  samples.print(`${DURATION_MS / 1000} s with three nodes, three clients and a leader's crash`);
+}

@@ -9,6 +9,8 @@ import { fileURLToPath } from "node:url";
 
 import { etcdProgram, peerFile } from "@quorate/testkit/peers/installed";
 
+import { BASELINE } from "../samples.ts";
+
 export interface Product {
   readonly name: string;
   /** Each benchmark's name with its flags, as on the command line. */
@@ -21,6 +23,8 @@ export interface Product {
   readonly peers: () => Readonly<Record<string, string>>;
   /** The measurements that the front page shows whatever their result, because its first example makes these calls. */
   readonly headlines?: readonly string[];
+  /** Whether both sides are Quorate. Such rows show a cost, and count neither as wins nor as losses. */
+  readonly isAgainstItself?: boolean;
 }
 
 /** Runs a program, and returns the first version number that it prints. */
@@ -38,6 +42,7 @@ const peerVersion = (peer: string, name: string): string =>
 const libraryVersion = (name: string): string =>
   npmVersion(fileURLToPath(new URL(`../../../node_modules/${name}/package.json`, import.meta.url)));
 const etcd = () => ({ etcd: `etcd ${versionFrom(etcdProgram("etcd"), "--version")}` });
+const itself = (baseline: string) => ({ peers: () => ({ [BASELINE]: baseline }), isAgainstItself: true });
 
 /** All products, in the order of the page. Each key is the name that `--only` accepts, and names the page's table. */
 export const PRODUCTS: Readonly<Record<string, Product>> = {
@@ -50,7 +55,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   "postgres-locks": {
     name: "Lock on PostgreSQL",
-    benchmarks: ["postgres-locks --quick"],
+    benchmarks: ["postgres-locks --only locks"],
     needs: ["debian", "verrou"],
     peers: () => ({ verrou: `verrou ${peerVersion("verrou", "@verrou/core")}` }),
     headlines: ["locks, one caller", "locks, 16 callers with separate locks"],
@@ -68,6 +73,12 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     peers: etcd,
   },
   "large-state": { name: "etcd API, data on disk", benchmarks: ["large-state"], needs: ["etcd"], peers: etcd },
+  "etcd-lists": {
+    name: "etcd API, large lists",
+    benchmarks: ["etcd-lists --only lists"],
+    needs: ["etcd"],
+    peers: etcd,
+  },
   zookeeper: {
     name: "ZooKeeper API",
     benchmarks: ["zookeeper --quick"],
@@ -147,5 +158,20 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     benchmarks: ["simulate-postgres"],
     needs: ["debian", "services"],
     peers: () => ({ floor: "real sockets, without faults" }),
+  },
+  "simulated-nodes": { name: "Simulated nodes", benchmarks: ["simulate"], needs: [], ...itself("real nodes") },
+  pgbouncer: {
+    name: "PgBouncer",
+    benchmarks: ["postgres-locks --only idle"],
+    needs: ["debian", "verrou"],
+    ...itself("without PgBouncer"),
+  },
+  contention: { name: "Contention", benchmarks: ["contention"], needs: ["debian"], ...itself("the easier case") },
+  replicate: { name: "Replicated JSON state", benchmarks: ["replicate"], needs: [], ...itself("the easier case") },
+  "ethereum-attack": {
+    name: "A hostile validator",
+    benchmarks: ["ethereum-attack"],
+    needs: [],
+    ...itself("that validator stopped"),
   },
 };

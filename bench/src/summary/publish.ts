@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 
 import { plot } from "./plot.ts";
 import { PRODUCTS } from "./products.ts";
-import type { Result } from "./results.ts";
+import { againstOthers, type Result } from "./results.ts";
 import { benchmarksPage, frontPage } from "./tables.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -25,7 +25,7 @@ export function publish(result: Result): void {
     "README.md": frontPage(read("README.md"), results),
   };
   for (const [file, content] of Object.entries(files)) writeFileSync(path.join(ROOT, file), content);
-  writeFileSync(path.join(ROOT, "bench/summary.svg"), plot(results));
+  writeFileSync(path.join(ROOT, "bench/summary.svg"), plot(againstOthers(results)));
   // The format check wants the JSON indented, and the columns of the tables aligned.
   execFileSync(path.join(ROOT, "node_modules/.bin/oxfmt"), Object.keys(files), { cwd: ROOT });
 }

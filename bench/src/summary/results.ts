@@ -28,6 +28,11 @@ export interface Result {
   readonly comparisons: readonly Comparison[];
 }
 
+/** Returns the results that count as wins and losses, because they compare Quorate with another system. */
+export function againstOthers(results: readonly Result[]): readonly Result[] {
+  return results.filter(({ product }) => !PRODUCTS[product]!.isAgainstItself);
+}
+
 const RUNNER = fileURLToPath(new URL("../run.js", import.meta.url));
 
 export function measure(product: string): Result {

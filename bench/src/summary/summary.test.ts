@@ -54,6 +54,11 @@ test("the front page shows the lock, and samples the other rows evenly from the 
   assert.throws(() => frontPage(EMPTY_PAGE, [resultOf("locks", [WIN])]), /lacks the front page's row/);
 });
 
+test("a row that compares Quorate with itself is neither counted nor shown on the front page", () => {
+  const results = [resultOf("etcd", [LOSS])];
+  assert.equal(frontPage(EMPTY_PAGE, [...results, resultOf("simulated-nodes", [WIN])]), frontPage(EMPTY_PAGE, results));
+});
+
 test("the front page shows the worst loss, however many rows there are", () => {
   for (let length = 1; length < 25; length++) {
     const comparisons = [LOSS, ...Array.from({ length }, () => WIN)];

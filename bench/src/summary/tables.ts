@@ -2,12 +2,12 @@
 
 import { advantage, figure, verdict } from "../figures.ts";
 import { PRODUCTS } from "./products.ts";
-import type { Comparison, Result } from "./results.ts";
+import { againstOthers, type Comparison, type Result } from "./results.ts";
 
 /** The number of rows that the front page shows besides the lock's. */
 const SAMPLE_ROWS = 5;
 const PLOT_LINK =
-  "![One dot for each row of the tables below, with wins to the right and losses to the left](summary.svg)";
+  "![One dot for each of these comparisons, with wins to the right and losses to the left](summary.svg)";
 const NOT_MEASURED = "This has not been measured yet.";
 
 /** Returns bench/README.md with a new overview, and a new table for each product. */
@@ -27,7 +27,9 @@ export function benchmarksPage(page: string, results: readonly Result[]): string
  */
 export function frontPage(page: string, results: readonly Result[]): string {
   if (results.length === 0) return withBlock(page, "summary", NOT_MEASURED);
-  const all = results.flatMap(({ product, comparisons }) => comparisons.map((row) => ({ product, row })));
+  const all = againstOthers(results).flatMap(({ product, comparisons }) =>
+    comparisons.map((row) => ({ product, row })),
+  );
   const headlines = results.flatMap(({ product }) =>
     (PRODUCTS[product]!.headlines ?? []).map((what) => {
       const found = all.find((each) => each.product === product && each.row.what === what);
@@ -68,9 +70,9 @@ function table(header: readonly string[], rows: readonly (readonly string[])[]):
 }
 
 function tally(results: readonly Result[], where: string): string {
-  const ratios = results.flatMap(({ comparisons }) => comparisons.map(advantage));
+  const ratios = againstOthers(results).flatMap(({ comparisons }) => comparisons.map(advantage));
   const [wins, losses] = [ratios.filter((ratio) => ratio > 1).length, ratios.filter((ratio) => ratio < 1).length];
-  return `Of the ${ratios.length} comparisons ${where}, Quorate wins ${wins}, loses ${losses} and ties ${ratios.length - wins - losses}.`;
+  return `Of the ${ratios.length} comparisons with alternatives ${where}, Quorate wins ${wins}, loses ${losses} and ties ${ratios.length - wins - losses}.`;
 }
 
 function measuredOn(results: readonly Result[]): string {

@@ -1,7 +1,7 @@
 /**
  * Measures transactions under contention, with and without a Quorate cluster. Each transaction updates one row in
  * PostgreSQL and one in MariaDB. The callers are split over two independent clients. Each item below compares two
- * loads, which take turns, and each load's better round counts.
+ * loads, which take turns.
  *
  * - Updating the same rows in opposite orders, compared with one order.
  * - Updating the same rows with 24 callers behind PgBouncer's pool of 20, compared with 12 callers.
@@ -29,8 +29,8 @@ import mysql from "mysql2/promise";
 import pg from "pg";
 
 import { HOST, startQuorate } from "../clusters.ts";
-import { report, type Row } from "../report.ts";
-import { compare, repeat } from "./rates.ts";
+import { BASELINE, OURS, Samples, setting } from "../samples.ts";
+import { repeat } from "./rates.ts";
 
 type Databases = Record<
   "orders" | "stock",
@@ -43,6 +43,10 @@ interface Load {
   readonly options?: TransactionRunOptions;
 }
 
+const ROUNDS = setting("ROUNDS", 3);
+const ROUND_MS = setting("MS", 5000);
+
+const samples = new Samples();
 const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
 const bouncer = new PgBouncer(postgres);
 const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
@@ -55,12 +59,13 @@ async function update(tx: DistributedTransaction<Databases>, id: number, isRever
   for (const work of isReversed ? works.toReversed() : works) await work();
 }
 
-/** Compares two loads. */
+/** Compares a load with its baseline. `orders` is the address of PostgreSQL, or of the PgBouncer in front of it. */
 async function measure(
+  what: string,
   orders: string,
   endpoints: readonly string[] | undefined,
   loads: Readonly<Record<string, Load>>,
-): Promise<readonly Row[]> {
+): Promise<void> {
   const secret = `file:${passwordFile}`;
   const pools = [0, 1].map(
     () =>
@@ -78,53 +83,42 @@ async function measure(
   });
   // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
-  const counts = Object.keys(loads).map(() => ({ rejected: 0, "longest ms": 0 }));
-  const rounds = Object.entries(loads).map(([what, { callers, work, options }], i) => {
-    const count = counts[i]!;
-    const round = async (ms: number): Promise<number> => {
+  // Round 0 warms up, and does not count.
+  for (let round = 0; round <= ROUNDS; round++) {
+    for (const [system, { callers, work, options }] of Object.entries(loads)) {
       const startMs = performance.now();
-      let commits = 0;
-      const call = async (caller: number): Promise<void> => {
-        const callMs = performance.now();
-        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(
+      let [commits, rejected] = [0, 0];
+      const call = (caller: number) =>
+        clients[caller % 2]!.run((tx) => work(tx, caller), options).then(
           () => commits++,
-          () => count.rejected++,
+          () => rejected++,
         );
-        count["longest ms"] = Math.max(count["longest ms"], Math.round(performance.now() - callMs));
-      };
-      await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(1, ms, () => call(caller))));
-      return (commits / (performance.now() - startMs)) * 1000;
-    };
-    return [what, round] as const;
-  });
-  const best = await compare(Object.fromEntries(rounds));
+      await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(1, ROUND_MS, () => call(caller))));
+      if (rejected > 0) console.error(`${system}, ${what}: ${rejected} runs failed, and do not count`);
+      if (round > 0) samples.add(system, what, (1000 * commits) / (performance.now() - startMs), "/s");
+    }
+  }
   await Promise.all(clients.map((client) => client.close()));
   await Promise.all(pools.flat().map((pool) => pool.end()));
-  const floor = [...best.values()].at(-1)!;
-  return Array.from(best, ([what, rate], i) => {
-    return { what, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2), ...counts[i] };
-  });
 }
 
-async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
+async function measureAll(where: string, endpoints?: readonly string[]): Promise<void> {
   const sameRows = (tx: DistributedTransaction<Databases>) => update(tx, 0);
   // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
   // prepare step in that role.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};
-  report(title, [
-    ...(await measure(postgres.url, endpoints, {
-      "opposite orders": { callers: 8, work: (tx, caller) => update(tx, 0, caller >= 4) },
-      "one order": { callers: 8, work: sameRows },
-    })),
-    ...(await measure(bouncer.url, endpoints, {
-      "24 callers behind PgBouncer": { callers: 24, work: sameRows, options },
-      "12 callers behind PgBouncer": { callers: 12, work: sameRows, options },
-    })),
-    ...(await measure(postgres.url, endpoints, {
-      serializable: { callers: 8, work: update, options: { isolation: "serializable" } },
-      "default isolation": { callers: 8, work: update },
-    })),
-  ]);
+  await measure(`opposite lock orders instead of one, ${where}`, postgres.url, endpoints, {
+    [OURS]: { callers: 8, work: (tx, caller) => update(tx, 0, caller >= 4) },
+    [BASELINE]: { callers: 8, work: sameRows },
+  });
+  await measure(`24 callers instead of 12 behind PgBouncer, ${where}`, bouncer.url, endpoints, {
+    [OURS]: { callers: 24, work: sameRows, options },
+    [BASELINE]: { callers: 12, work: sameRows, options },
+  });
+  await measure(`serializable instead of default isolation, ${where}`, postgres.url, endpoints, {
+    [OURS]: { callers: 8, work: update, options: { isolation: "serializable" } },
+    [BASELINE]: { callers: 8, work: update },
+  });
 }
 
 try {
@@ -138,17 +132,18 @@ try {
     await database.query(`INSERT INTO items VALUES ${values}`);
     await pool.end();
   }
-  await measureAll("without a cluster");
+  await measureAll("no cluster");
   const cluster = startQuorate({ services: "transactions" });
   try {
     await cluster.ready;
     await measureAll(
-      "with three nodes",
+      "with a cluster",
       cluster.ports.map((port) => `${HOST}:${port - 2}`),
     );
   } finally {
     await cluster.stop();
   }
+  samples.print("Commits under contention");
 } finally {
   await Promise.all([bouncer.remove(), postgres.remove(), mariadb.remove()]);
   rmSync(directory, { recursive: true });

@@ -60,7 +60,7 @@ try {
         if (round === 0) continue;
         samples.add(name, what, measured.perSecond, "/s");
         samples.addDetail(name, `${what}: CPU time`, 1e6 / measured.perCpuSecond, "µs");
-        samples.addDetail(name, `${what}: p99 latency`, measured.p99, "ms");
+        samples.add(name, `${what}: p99 latency`, measured.p99, "ms");
       }
     }
   }
