@@ -272,6 +272,6 @@ test("the last member of a cluster founds a new one, and others join it", async 
   const http = addressIn(line, "http");
   const place = ["--name", "n1", "--data-dir", path.join(directory, "n1"), "--port-base", "0"];
   const joining = new Running(t, ["serve", ...place, "--join", `http://${http}`, "--peer-port", "0"]);
-  const waiting = await joining.line((each) => each.startsWith("n1 is waiting for being added"));
+  const waiting = await joining.line((each) => each.startsWith("n1 is waiting for an operator to add it"));
   assert.match(waiting, /quorate members add n1/);
 });

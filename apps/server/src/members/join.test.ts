@@ -110,7 +110,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
   });
   const cluster = await joining;
   assert.equal(waits.length, 1);
-  assert.match(waits[0]!, /^being added: quorate members add n4 --address 127\.0\.0\.1:7561 --endp/);
+  assert.match(waits[0]!, /^an operator to add it: quorate members add n4 --address 127\.0\.0\.1:7561 --endp/);
   const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   assert.deepEqual(cluster, {
     clusterToken: "token",

@@ -114,7 +114,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
     const endpoint = options.sharesPeerPort === true ? "<the http port of a member>" : http;
     const command = `quorate members add ${name} --address ${address} --endpoints ${endpoint}`;
-    return `being added: ${command}`;
+    return `an operator to add it: ${command}`;
   }
   const claimed = await callOperation(
     http,
