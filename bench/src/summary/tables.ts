@@ -46,7 +46,7 @@ export function frontPage(page: string, results: readonly Result[]): string {
     [PRODUCTS[product]!.name, row.peer].concat(cellsOf(row)),
   );
   const paragraphs = [
-    `${tally(results, "in [the benchmarks](bench/README.md)")} This table shows the lock, and then rows that are spaced evenly from the best result to the worst.`,
+    `${tally(results, "in [the benchmarks](bench/README.md)")} The first rows below are about the lock. The others are an even sample of the rest, from our best result to our worst.`,
     table(["Part", "Compared with", "Measurement", "Quorate", "The other", "Result"], rows),
     `Each figure is a median with its range, and overlapping ranges are a tie. ${measuredOn(results)}`,
   ];
