@@ -8,7 +8,6 @@ import { fileURLToPath } from "node:url";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
-import { until } from "@quorate/testkit/wait";
 
 const FIXTURE = fileURLToPath(new URL("member.fixture.js", import.meta.url));
 
@@ -59,15 +58,9 @@ describe("across processes", { concurrency: 2 }, () => {
   for (const protocol of ["TwoPhaseCommit", "ThreePhaseCommit", "PaxosCommit"]) {
     test(`${protocol} survives a killed participant and a killed coordinator`, async (t) => {
       const { a, b, c, start } = await startAll(t, protocol);
-      // Retry until a transaction commits. On a busy machine, one participant may time out before the other has voted,
-      // which aborts it.
-      const first = await until("a transaction commits", async () => {
-        const tx = await prepare(a, [b, c]);
-        for (const each of [b, c]) each.ask({ type: "vote", tx, vote: "yes" });
-        const outcome = await b.settles(tx);
-        assert.equal(await c.settles(tx), outcome);
-        return outcome === "committed" && tx;
-      });
+      const first = await prepare(a, [b, c]);
+      for (const each of [b, c]) each.ask({ type: "vote", tx: first, vote: "yes" });
+      for (const each of [b, c]) assert.equal(await each.settles(first), "committed");
       await c.killed();
       const restarted = await start("c");
       assert.equal(await restarted.settles(first), "committed");

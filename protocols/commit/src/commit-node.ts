@@ -41,6 +41,11 @@ export type Parties = Pick<Poll, "participants" | "bound">;
  * in proportion.
  */
 const RETRIES_AT_ONCE = 16;
+/**
+ * The retry interval stops growing at this multiple of `retryMs`. An outage is what leaves many transactions unfinished,
+ * and their locks should be released soon after it has ended.
+ */
+const BACKOFF_MAX = 8;
 
 export abstract class CommitNode implements AtomicCommit {
   protected readonly config: CommitConfig;
@@ -74,7 +79,7 @@ export abstract class CommitNode implements AtomicCommit {
    */
   protected get retryMs(): number {
     const retried = this.polls.size + this.announcements.size + this.branches.size;
-    return this.config.retryMs * (1 + Math.floor(retried / RETRIES_AT_ONCE));
+    return this.config.retryMs * Math.min(1 + Math.floor(retried / RETRIES_AT_ONCE), BACKOFF_MAX);
   }
 
   /** Number of unfinished transactions that this node coordinates. */
@@ -326,7 +331,8 @@ export abstract class CommitNode implements AtomicCommit {
     branch.state = "prepared";
     this.write(ctx, { type: "prepared", tx, participants: branch.participants });
     this.voteYes(ctx, tx, branch, false);
-    this.doubtLater(ctx, tx, branch);
+    // The other participants may still be preparing, so give them as much time as the coordinator does (commit-P8).
+    this.doubtLater(ctx, tx, branch, this.terminationCanAbort ? this.config.voteMs : 0);
   }
 
   private onRecover(ctx: Ctx, id: RequestId, tx: TxId): void {
@@ -419,8 +425,13 @@ export abstract class CommitNode implements AtomicCommit {
    */
   protected abstract onDoubt(ctx: Ctx, tx: TxId, branch: Branch): void;
 
-  protected doubtLater(ctx: Ctx, tx: TxId, branch: Branch): void {
-    ctx.setTimer(`doubt:${tx}`, this.doubtMs(ctx, tx, branch), this.retryMs);
+  /** Whether `onDoubt` aborts a transaction on which some participant has not voted yet. */
+  protected get terminationCanAbort(): boolean {
+    return true;
+  }
+
+  protected doubtLater(ctx: Ctx, tx: TxId, branch: Branch, extraMs: number = 0): void {
+    ctx.setTimer(`doubt:${tx}`, extraMs + this.doubtMs(ctx, tx, branch), this.retryMs);
   }
 
   /** How long a participant waits for the outcome. */

@@ -174,6 +174,52 @@ for (const [index, create] of PROTOCOLS.entries()) {
     }
   });
 
+  test(`commit-AC4: a slow vote aborts a transaction only if it takes longer than voteMs (protocol ${index})`, () => {
+    const { voteMs } = COMMIT_DEFAULTS;
+    // The seeds select each variant of the protocol, such as cooperative termination and the fast path.
+    for (let seed = 0; seed < 6; seed++) {
+      const outcomes = [300, 1000, voteMs - 100, voteMs + 100].map((prepareMs) => {
+        const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
+          seed,
+          nodes: ["a", "b", "c"],
+          create: () => create(seed, COMMIT_DEFAULTS),
+          onOutput(node, { type, tx }) {
+            if (type === "prepare" && node !== "c") simulation.request(node, { type: "vote", tx, vote: "yes" });
+          },
+        });
+        const outcomesSeen = new Map<TxId, Outcome>();
+        begin(simulation, "a", ["a", "b", "c"], outcomesSeen);
+        simulation.runFor(prepareMs);
+        simulation.request("c", { type: "vote", tx: "a.1.1", vote: "yes" });
+        simulation.runFor(1000);
+        return outcomesSeen.get("a.1.1");
+      });
+      assert.deepEqual(outcomes, ["committed", "committed", "committed", "aborted"], `seed ${seed}`);
+    }
+  });
+
+  test(`after a long outage, a participant soon learns the outcomes of a large backlog (protocol ${index})`, () => {
+    const preparing: TxId[] = [];
+    const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
+      seed: 1,
+      nodes: ["a", "b", "c"],
+      create: () => create(0, COMMIT_DEFAULTS),
+      onOutput(node, { type, tx }) {
+        if (type === "prepare" && node === "b") preparing.push(tx);
+      },
+    });
+    for (let i = 0; i < 500; i++) begin(simulation, "a", ["a", "b", "c"], new Map());
+    simulation.runFor(100);
+    // The crash makes the coordinator forget the transactions, so only the participant's own retries can end them.
+    for (const node of ["a", "c"]) simulation.crash(node);
+    for (const tx of preparing) simulation.request("b", { type: "vote", tx, vote: "yes" });
+    simulation.runFor(60_000);
+    assert.equal(simulation.process("b")!.inDoubt.size, 500);
+    for (const node of ["a", "c"]) simulation.start(node);
+    simulation.runFor(6000);
+    assert.equal(simulation.process("b")!.inDoubt.size, 0);
+  });
+
   test(`a resource that finishes preparing after the abort is told again (protocol ${index})`, () => {
     for (const hasApplied of [false, true]) {
       const settled: Outcome[] = [];

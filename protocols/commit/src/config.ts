@@ -3,7 +3,10 @@
 export interface CommitConfig {
   /**
    * How long a coordinator waits for votes before it aborts. A lower value releases locks sooner when a participant has
-   * failed. If it is too low, transactions with a slow disk are aborted. It has no effect on committed transactions.
+   * failed. If it is too low, transactions with a slow disk are aborted.
+   *
+   * With three-phase commit, Paxos Commit and cooperative termination, a participant that has voted also waits this long
+   * before it tries to finish the transaction without the coordinator. So give all nodes the same value.
    */
   readonly voteMs: number;
 

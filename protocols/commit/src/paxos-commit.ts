@@ -143,11 +143,12 @@ export class PaxosCommit extends CommitNode {
 
   /**
    * How long an in-doubt participant waits before it starts a ballot of its own. The wait grows with each ballot, so
-   * that competing leaders eventually leave one of them enough time to finish.
+   * that competing leaders eventually leave one of them enough time to finish. That growth is added to the interval
+   * for the node's backlog. Multiplying the two would keep rows locked long after an outage has ended.
    */
   protected override doubtMs(_ctx: Ctx, tx: TxId): number {
     const rounds = this.leads.get(tx)?.highestRound ?? 0;
-    return this.retryMs * (1 + Math.min(rounds, ROUNDS_MAX));
+    return this.retryMs + this.config.retryMs * Math.min(rounds, ROUNDS_MAX);
   }
 
   /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */

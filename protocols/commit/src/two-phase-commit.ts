@@ -121,6 +121,11 @@ export class TwoPhaseCommit extends CommitNode {
     for (const node of asked) ctx.send(node, { type: "inquire", tx });
   }
 
+  /** Asking only the coordinator does no harm, because it does not answer while it is waiting for votes. */
+  protected override get terminationCanAbort(): boolean {
+    return this.cooperative;
+  }
+
   // Stable storage.
 
   override recover(record: Record): void {

@@ -5,5 +5,5 @@ import { twoPhase } from "./two-phase.ts";
 
 for (const subject of [twoPhase, threePhase, paxosCommit]) {
   testInvariants(subject, 40);
-  testPlantedBugs(subject, { "mixes-ballots": 2, "refuses-without-record": 16 });
+  testPlantedBugs(subject, { "mixes-ballots": 4, "readers-leave-no-record": 26, "refuses-without-record": 28 });
 }

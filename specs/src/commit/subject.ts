@@ -39,6 +39,15 @@ export function commitSubject<C>(protocol: CommitProtocol<C>): Subject<SiteVocab
         max: 1_000_000,
         swarm: [10, 100, 1_000],
       },
+      // Among nodes with the same `voteMs`, a participant rarely takes over while the coordinator still collects votes
+      // (commit-P8). Safety must not depend on that, so this parameter makes it common.
+      impatient: {
+        summary: "1: every second node gives up on the votes after a tenth of the others' time",
+        fallback: 0,
+        min: 0,
+        max: 1,
+        swarm: [0, 1],
+      },
       ...parameters,
     },
     invariants: commitInvariants,
@@ -56,13 +65,13 @@ function open<C>(
 ): Cluster<SiteVocabulary, Site> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const checkpointRecords = settings["checkpointRecords"]!;
-  const config = protocol.configure(
-    settings,
-    { voteMs: 1_000, retryMs: 200, maxUnfinished: 50, openMs: 60_000, checkpointRecords },
-    nodes,
-  );
   const planted = protocol.bugs.find((each) => each.bug.name === bug);
-  const make = (): CommitNode => planted?.make(config) ?? protocol.make(config);
+  const make = (node: NodeId): CommitNode => {
+    const voteMs = settings["impatient"] === 1 && nodes.indexOf(node) % 2 === 1 ? 100 : 1_000;
+    const common = { voteMs, retryMs: 200, maxUnfinished: 50, openMs: 60_000, checkpointRecords };
+    const config = protocol.configure(settings, common, nodes);
+    return planted?.make(config) ?? protocol.make(config);
+  };
   return {
     nodes,
     // No node may be lost, because a transaction needs all of its participants. Clocks may drift and jump, because they
@@ -70,7 +79,7 @@ function open<C>(
     tolerates: { lost: 0, driftPermille: 100, clockSteps: true, wipe: false },
     releases: 1,
     recoveryMs: 10_000,
-    create: () => new Site(make(), VOTES),
+    create: (node) => new Site(make(node), VOTES),
     workload: (simulation) => new CommitWorkload(simulation, nodes),
   };
 }

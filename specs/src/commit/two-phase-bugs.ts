@@ -176,7 +176,7 @@ export const twoPhaseBugs: readonly Planted<Partial<TwoPhaseConfig>, TwoPhaseCom
     ["commit-AC1"],
     CRASHES,
     (config) => new SkipsRecord(config, "refused"),
-    COOPERATIVE,
+    { ...COOPERATIVE, impatient: 1 },
   ),
   planted(
     "readers-leave-no-record",
