@@ -16,7 +16,7 @@ export interface Round {
   readonly requests: number;
 }
 
-export type Load = "setUp" | "bare" | "local" | "run";
+export type Load = "setUp" | "bare" | "local" | "run" | "bareOnOne" | "runOnOne";
 
 const CALLERS = 16;
 const ROWS = 10_000;
@@ -74,6 +74,13 @@ const LOADS: Readonly<Record<Load, () => Promise<unknown>>> = {
       await tx.orders.query(text);
       await tx.stock.query(text);
     }),
+  /** An ordinary transaction in PostgreSQL alone. */
+  async bareOnOne() {
+    const one = await plain.p.connect();
+    for (const each of ["BEGIN", nextUpdate(), "COMMIT"]) await one.query(each);
+    one.release();
+  },
+  runOnOne: () => transactions!.run((tx) => tx.orders.query(nextUpdate()), { using: ["orders"] }),
 };
 
 async function round(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * Measures what `run` costs in processor time, counting the client and both database servers together. Each transaction
- * updates one row in each database. The loads take turns.
+ * updates one row in each of the two databases, or only in PostgreSQL. The loads take turns.
  * The servers' times come from `/proc`, so this needs Linux.
  *
  *     npm run bench -w bench -- run-cost
@@ -57,28 +57,31 @@ async function start(load: Load): Promise<ChildProcess> {
   return client;
 }
 
-async function measure(name: string, client: ChildProcess): Promise<void> {
+async function measure(name: string, where: string, client: ChildProcess): Promise<void> {
   const beforeMs = serversMs();
   client.send("round");
   // The cast is safe because the client answers each message in this way.
   const [{ calls, clientMs, requests }] = (await once(client, "message")) as [Round];
-  samples.add(name, "CPU time per transaction across two databases", (clientMs + serversMs() - beforeMs) / calls, "ms");
-  samples.addDetail(name, "client's CPU time", clientMs / calls, "ms");
-  samples.addDetail(name, "requests to the databases", requests / calls, "requests");
+  samples.add(name, `CPU time per transaction ${where}`, (clientMs + serversMs() - beforeMs) / calls, "ms");
+  samples.addDetail(name, `client's CPU time ${where}`, clientMs / calls, "ms");
+  samples.addDetail(name, `requests per transaction ${where}`, requests / calls, "requests");
 }
 
 try {
   await Promise.all([postgres.start(), mariadb.start()]);
   await once(await start("setUp").then((client) => (client.disconnect(), client)), "exit");
-  const started = new Map([
-    [OURS, await start("run")],
-    ["bare drivers", await start("bare")],
-  ]);
-  if (!process.argv.includes("--quick")) started.set("two local transactions", await start("local"));
+  const [two, one] = ["across two databases", "in one database"];
+  const started: [name: string, where: string, client: ChildProcess][] = [
+    [OURS, two, await start("run")],
+    ["bare drivers", two, await start("bare")],
+    [OURS, one, await start("runOnOne")],
+    ["bare drivers", one, await start("bareOnOne")],
+  ];
+  if (!process.argv.includes("--quick")) started.push(["two local transactions", two, await start("local")]);
   for (let round = 0; round < ROUNDS; round++) {
-    for (const [name, client] of started) await measure(name, client);
+    for (const [name, where, client] of started) await measure(name, where, client);
   }
-  samples.print("one update in each of two databases");
+  samples.print("one update in each database");
 } finally {
   for (const client of clients) client.kill();
   await Promise.all([postgres.remove(), mariadb.remove()]);
