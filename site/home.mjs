@@ -32,7 +32,7 @@ export async function homePage() {
     '</div>\n<div class="example">',
     example,
     '</div>\n<LockRun :events="$frontmatter.lockRun" />\n</div>',
-    explanation,
+    explanation.replace(/^To run the example, .*/m, ""),
     rest,
   ].join("\n\n");
 }

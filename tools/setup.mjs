@@ -5,7 +5,8 @@
  *
  *     node tools/setup.mjs [--product]
  *
- * `--product` prepares only what a node needs: no tools for development, no tests, no check of types.
+ * `--product` prepares only what a node needs: no tools for development, no tests, no check of types. It includes tsx,
+ * with which Node 20 runs the README's example.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
