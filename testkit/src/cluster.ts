@@ -37,6 +37,8 @@ interface GroupStatus {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   readonly stats: Readonly<Record<string, number>>;
+  /** The size of the group's state and its quota, if it has one. */
+  readonly size?: { readonly bytes: number; readonly maxBytes: number };
 }
 
 export interface NodeStatus {

@@ -25,6 +25,8 @@ export interface Workload {
 export interface Subject extends ClusterOptions {
   /** Writes the live data. `veteran` is the member that runs all the time. */
   readonly begin: (cluster: Cluster, veteran: NodeName) => Promise<Workload>;
+  /** Waits for the clean-up that a step has left to the background. */
+  readonly afterStep?: (cluster: Cluster) => Promise<void>;
   /** Whether the disks are exempt from the comparison, as those of a blockchain are. */
   readonly isDiskExempt?: boolean;
   /** Whether the workload uses none of our clients. This process then holds nothing but the servers' logs, which grow. */
@@ -67,6 +69,7 @@ export function age(t: TestContext, subject: Subject): Promise<void> {
           const peaks = { [EARLY]: early, [LATE]: late }[Math.floor(period / 10)];
           for (let step = 0; step < STEPS; step++) {
             await workload.step(period * STEPS + step);
+            await subject.afterStep?.(cluster);
             if (peaks === undefined || subject.isDiskExempt === true) continue;
             for (const name of cluster.names)
               note(peaks, `the disk of ${name}`, await diskBytes(cluster.dataDir(name)));

@@ -6,7 +6,7 @@ import { Chubby } from "quorate/chubby";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 
 import { age, STEPS, type Workload } from "./aging.ts";
-import { KEYS, KEYS_PER_STEP, QUOTAS, together, VALUE, writeLiveData } from "./live-data.ts";
+import { historyIsDiscarded, KEYS, KEYS_PER_STEP, QUOTAS, together, VALUE, writeLiveData } from "./live-data.ts";
 
 /** Keys, locks, live maps and leases, from one client that lasts and from others that come and go. */
 async function useClient(address: string): Promise<Workload> {
@@ -33,7 +33,8 @@ async function useClient(address: string): Promise<Workload> {
 const newName = (count: number, index: number): string => `order-${count}-${index}`;
 
 test("etcd does not grow", (t) => {
-  return age(t, { services: "etcd", flags: QUOTAS, begin: (cluster, name) => useClient(cluster.etcd(name)) });
+  const begin = (cluster: Cluster, name: NodeName): Promise<Workload> => useClient(cluster.etcd(name));
+  return age(t, { services: "etcd", flags: QUOTAS, begin, afterStep: historyIsDiscarded });
 });
 
 test("ZooKeeper does not grow", (t) => {

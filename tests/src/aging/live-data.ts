@@ -4,12 +4,29 @@ import { randomBytes } from "node:crypto";
 
 import type { Quorate } from "quorate";
 
+import type { Cluster } from "@quorate/testkit/cluster";
+import { until } from "@quorate/testkit/wait";
+
 /** The live data is 6 MB, in 120 large values. Each period overwrites 1 MB of it. */
 export const KEYS = 120;
 export const KEYS_PER_STEP = 4;
 export const VALUE: string = randomBytes(37_500).toString("base64");
 /** With these quotas, etcd has room for the history of about one period. */
 export const QUOTAS: readonly string[] = ["--quota-bytes", "9400000", "--quota-memory-bytes", "1000000"];
+
+/**
+ * Waits until etcd has discarded enough history to be below three quarters of its quota again, on all members. It does
+ * that in the background, so on a busy machine the writes would get ahead by an amount that depends on timing. The file
+ * of values stays at the size of its peak, so one such moment would look like growth.
+ */
+export async function historyIsDiscarded(cluster: Cluster): Promise<void> {
+  for (const name of cluster.names) {
+    await until(`${name} has discarded its history`, async () => {
+      const { bytes, maxBytes } = (await cluster.status(name)).groups.find((group) => group.name === "etcd")!.size!;
+      return bytes < 0.75 * maxBytes;
+    });
+  }
+}
 
 export function together(count: number, action: (index: number) => Promise<unknown>): Promise<unknown> {
   return Promise.all(Array.from({ length: count }, (_, index) => action(index)));

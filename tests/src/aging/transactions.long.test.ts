@@ -7,7 +7,7 @@ import { until } from "@quorate/testkit/wait";
 import { Transactions } from "@quorate/transactions/client";
 
 import { age, STEPS, type Workload } from "./aging.ts";
-import { QUOTAS, together, VALUE, writeLiveData } from "./live-data.ts";
+import { historyIsDiscarded, QUOTAS, together, VALUE, writeLiveData } from "./live-data.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -47,5 +47,6 @@ test("transactions do not grow", (t) => {
     });
   };
   const flags = [...QUOTAS, "--keyspaces", "stock"];
-  return age(t, { services: "etcd,transactions", flags, prepare: (cluster) => setClocks(cluster, 0), begin });
+  const prepare = (cluster: Cluster): void => setClocks(cluster, 0);
+  return age(t, { services: "etcd,transactions", flags, prepare, begin, afterStep: historyIsDiscarded });
 });
