@@ -31,7 +31,7 @@ export interface Addresses {
 export class NoCluster extends QuorateError {
   constructor() {
     const choices =
-      "postgres://USER@HOST/DATABASE for your database, memory://NAME for a unit test, or HOST:PORT of a cluster";
+      "postgres://USER@HOST/DATABASE for your database, memory://NAME for a unit test, HOST:PORT of a cluster, or zookeeper://HOST:PORT for ZooKeeper";
     const advice = `give connect() or QUORATE_ENDPOINTS ${choices}; \`npx quorate up\` starts a local cluster`;
     super("unavailable", `no address was given, and no cluster runs on this machine: ${advice}`);
   }
