@@ -140,7 +140,7 @@ const splitting: Lesson = {
         "The original protocol assumes that the network never fails. A participant that has crashed will ask for the decision when it restarts.",
     },
     {
-      atMs: 1_000,
+      atMs: 2_000,
       text: "n1, n2 and n3 have committed. n4 times out, asks the others how far they got, and hears nothing.",
       question: "What does n4 decide?",
       answers: ["Commit", "Abort", "Nothing"],
@@ -149,7 +149,7 @@ const splitting: Lesson = {
         "n4 assumes that all the others have crashed. It knows of nobody who is pre-committed, so it concludes that nobody can have committed.",
     },
   ],
-  endMs: 1_175,
+  endMs: 2_175,
   conclusion:
     "Both sides followed the rules, and yet they disagree. When the network can split, no commit protocol is both safe and free from blocking.",
 };
@@ -158,7 +158,7 @@ const quorums: Lesson = {
   name: "three-phase-quorums",
   title: "Three-phase commit with quorums",
   source: "Skeen, A Quorum-Based Commit Protocol, 1982",
-  run: `three-phase@1,${TRANSACTION}~39.partition.both.n4~2000.heal`,
+  run: `three-phase@1,${TRANSACTION}~39.partition.both.n4~3000.heal`,
   steps: [
     {
       atMs: 98,
@@ -169,7 +169,7 @@ const quorums: Lesson = {
       because: "An abort would need two participants as well, and neither n2 nor n3 will agree to one now.",
     },
     {
-      atMs: 1_000,
+      atMs: 2_000,
       text: "n4 times out, asks the others how far they got, and hears nothing.",
       question: "What does n4 decide?",
       answers: ["Commit", "Abort", "Nothing"],
@@ -178,7 +178,7 @@ const quorums: Lesson = {
         "One participant is not a quorum. So n4 is blocked until the network recovers, and then it learns of the commit.",
     },
   ],
-  endMs: 2_135,
+  endMs: 3_135,
   conclusion:
     "With quorums, the servers never disagree, but a side without a quorum has to wait. Quorate uses this variant by default.",
 };
