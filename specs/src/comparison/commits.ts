@@ -44,6 +44,7 @@ function commit(name: string, published: string, make: (nodes: readonly NodeId[]
       request: (_number, to, members) => members.filter((member) => member !== to),
       succeeded: (response) => response !== "overloaded" && response.outcome === "committed",
       asksLeader: true,
+      endsWithWrite: true,
       arrives: ({ outcome }) => outcome === "committed",
       isBlocked: ({ part }) => part.inDoubt.size > 0,
       sizeOf: (message: CommitVocabulary["Message"]) => encode(messageCodec, message).length,

@@ -138,8 +138,9 @@ function interruptionMs<V extends Vocabulary, P extends Process<V>>(
   const { cost, trial } = costOf(contender, nodes, seed);
   const { simulation, members, leader } = trial;
   // Crash the leader just before the last message that it needs arrives. Each message or write takes a millisecond, so
-  // that is 1 ms before the operation would end. It is 2 ms if the response has to travel to a separate client node.
-  const left = contender.clients === undefined ? 1 : 2;
+  // that is 1 ms before the operation would end. A last write, or a response that has to travel to a separate client
+  // node, adds another.
+  const left = 1 + (contender.endsWithWrite === true ? 1 : 0) + (contender.clients === undefined ? 0 : 1);
   trial.request({});
   simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));
   simulation.crash(leader!);
