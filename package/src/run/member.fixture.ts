@@ -19,7 +19,8 @@ import { type Codecs, type Process, run, type Vocabulary } from "../entries/proc
 const [protocol = "", name = "", host = "", dataDir = ""] = process.argv.slice(2);
 const names = ["a", "b", "c"];
 const swim = { ...lan({ name, wire: plainWire }), probeIntervalMs: 400, probeTimeoutMs: 200, pushPullMs: 1000 };
-// The tests may be slow to vote. But they also have to wait this long for the participants to replace a coordinator.
+// On a busy machine, a test may need several seconds to vote. The timeout must still be shorter than a test's deadline,
+// because the participants wait this long before they replace a killed coordinator.
 const commit = { voteMs: 15_000 };
 const PROTOCOLS: Record<string, () => { process: Process<Vocabulary>; codecs: Codecs<Vocabulary>; dataDir?: string }> =
   {

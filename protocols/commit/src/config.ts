@@ -10,7 +10,10 @@ export interface CommitConfig {
    */
   readonly voteMs: number;
 
-  /** Interval at which coordinators and in-doubt participants retransmit unanswered messages. */
+  /**
+   * Interval at which coordinators and in-doubt participants retransmit unanswered messages. A node with many unfinished
+   * transactions waits up to eight times as long.
+   */
   readonly retryMs: number;
 
   /**
