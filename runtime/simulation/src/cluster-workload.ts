@@ -162,7 +162,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.compared.delete(node);
   }
 
-  stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
+  stepped(node: NodeId, { host, replica: { applied, fault, execution } }: ServiceNode): Broken | undefined {
     if (this.withheld !== undefined) return this.withheld;
     // Do not check a replica that has lost stored values, provided that the simulator caused the loss. It does so by
     // damaging values, or by restoring an old disk whose log refers to values that were deleted since. Such a replica
@@ -176,6 +176,9 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     const regress = host.group.hasCaughtUp ? this.show(node, applied) : undefined;
     if (regress !== undefined) return regress;
     if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
+    // A replica may pause in the middle of the entry at `applied`, for example while it fetches a damaged value. It serves
+    // no read until it has finished that entry (replica-S19), and only then is its state comparable.
+    if (execution.isUnfinished) return undefined;
     if (applied % DIGEST_EVERY !== 0 || this.compared.get(node) === applied) return undefined;
     this.compared.set(node, applied);
     const digest = host.machine.digest();

@@ -112,7 +112,10 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.execution.machine as M; // The constructor gave `execution` a machine of type `M`.
   }
 
-  /** Index of the last entry that the state machine has applied. */
+  /**
+   * Index of the last entry that the state machine has applied. While `execution.isUnfinished` is true, it has applied
+   * only a part of that entry.
+   */
   get applied(): Index {
     return this.execution.applied;
   }
