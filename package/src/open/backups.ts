@@ -116,7 +116,17 @@ export async function openBackup(
  *
  * @throws TypeError, when the stream is read, if the machine lacks a method. The machine's own errors are passed on.
  * @example
- * await writeFile("seats.backup", backupOf(machine), { flush: true });
+ * const { writeFile } = await import("node:fs/promises");
+ * let lines = ["data that you already have"];
+ * const machine = {
+ *   apply: (line) => lines.push(line),
+ *   snapshot: () => lines.map((line) => new TextEncoder().encode(line)),
+ *   async restore(chunks) {
+ *     lines = [];
+ *     for await (const chunk of chunks) lines.push(new TextDecoder().decode(chunk));
+ *   },
+ * };
+ * await writeFile("lines.backup", backupOf(machine), { flush: true });
  */
 export async function* backupOf(machine: SomeMachine): AsyncIterable<Uint8Array> {
   checkMachine(machine);
