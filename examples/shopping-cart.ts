@@ -27,7 +27,7 @@ cart.set(merged); // replaces both siblings
 await web1.replicated(2);
 console.log("merged:", ...web2.register<Cart>("cart/7").values);
 
-// The cart is only in these two members' memory, so they warn that it is lost when both leave.
+// Closing both members logs a warning about lost data. That is expected here, because the cart is only in their memory.
 await Promise.all([web1.close(), web2.close()]);
 
 // Prints:

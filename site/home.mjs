@@ -32,6 +32,7 @@ export async function homePage() {
     '</div>\n<div class="example">',
     example,
     '</div>\n<LockRun :events="$frontmatter.lockRun" />\n</div>',
+    // Leave out the README's instructions for running the example, because `INSTALL` gives the site's own.
     explanation.replace(/^To run the example, .*/m, ""),
     rest,
   ].join("\n\n");

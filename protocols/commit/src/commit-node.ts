@@ -42,8 +42,8 @@ export type Parties = Pick<Poll, "participants" | "bound">;
  */
 const RETRIES_AT_ONCE = 16;
 /**
- * The retry interval stops growing at this multiple of `retryMs`. An outage is what leaves many transactions unfinished,
- * and their locks should be released soon after it has ended.
+ * The retry interval stops growing at this multiple of `retryMs`. Without a limit, the many unfinished transactions that an
+ * outage leaves behind would make retries so rare that their locks stayed long after the outage has ended.
  */
 const BACKOFF_MAX = 8;
 
@@ -331,7 +331,8 @@ export abstract class CommitNode implements AtomicCommit {
     branch.state = "prepared";
     this.write(ctx, { type: "prepared", tx, participants: branch.participants });
     this.voteYes(ctx, tx, branch, false);
-    // The other participants may still be preparing, so give them as much time as the coordinator does (commit-P8).
+    // If no outcome arrives, this participant will ask for it. Where asking aborts a transaction that lacks a vote, first
+    // wait for `voteMs`, as the coordinator does, because another participant may still be preparing (commit-P8).
     this.doubtLater(ctx, tx, branch, this.terminationCanAbort ? this.config.voteMs : 0);
   }
 
@@ -425,7 +426,10 @@ export abstract class CommitNode implements AtomicCommit {
    */
   protected abstract onDoubt(ctx: Ctx, tx: TxId, branch: Branch): void;
 
-  /** Whether `onDoubt` aborts a transaction on which some participant has not voted yet. */
+  /**
+   * A participant that has voted yes and hears no outcome runs the termination protocol (`onDoubt`) to find it out. This is
+   * true if doing so aborts the transaction when another participant has not voted yet.
+   */
   protected get terminationCanAbort(): boolean {
     return true;
   }

@@ -36,7 +36,10 @@ export interface Contender<V extends Vocabulary, P extends Process<V>> {
   arrives?(this: void, output: V["Output"], first: V["Note"] | undefined): boolean;
   /** Whether the operation ends when it has reached the last node, instead of with its response. */
   readonly isBroadcast?: boolean;
-  /** Whether the leader writes to its disk after the last message that it needs has arrived, and only then responds. */
+  /**
+   * Whether an operation's last step is a write to the leader's disk, as when a coordinator records its decision after the
+   * last vote. The measurement of downtime needs to know, because it crashes the leader just before the last message arrives.
+   */
   readonly endsWithWrite?: boolean;
   /** Whether a node still waits for the outcome of an operation. */
   isBlocked?(process: P): boolean;

@@ -25,7 +25,10 @@ export interface Workload {
 export interface Subject extends ClusterOptions {
   /** Writes the live data. `veteran` is the member that runs all the time. */
   readonly begin: (cluster: Cluster, veteran: NodeName) => Promise<Workload>;
-  /** Waits for the clean-up that a step has left to the background. */
+  /**
+   * Called after each step of the workload, before the disks are measured. A service that deletes old data in the
+   * background should wait for that here, so that its disk's size does not depend on how busy the machine is.
+   */
   readonly afterStep?: (cluster: Cluster) => Promise<void>;
   /** Whether the disks are exempt from the comparison, as those of a blockchain are. */
   readonly isDiskExempt?: boolean;

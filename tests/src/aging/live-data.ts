@@ -15,9 +15,10 @@ export const VALUE: string = randomBytes(37_500).toString("base64");
 export const QUOTAS: readonly string[] = ["--quota-bytes", "9400000", "--quota-memory-bytes", "1000000"];
 
 /**
- * Waits until etcd has discarded enough history to be below three quarters of its quota again, on all members. It does
- * that in the background, so on a busy machine the writes would get ahead by an amount that depends on timing. The file
- * of values stays at the size of its peak, so one such moment would look like growth.
+ * Waits until every member has discarded enough of etcd's history to use less than three quarters of its quota.
+ *
+ * Members discard history in the background. Without this wait, the test's writes could outrun them on a busy machine.
+ * The file of large values would then grow and keep its new size, and the test would mistake that for a leak.
  */
 export async function historyIsDiscarded(cluster: Cluster): Promise<void> {
   for (const name of cluster.names) {

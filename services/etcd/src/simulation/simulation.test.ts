@@ -8,6 +8,6 @@ testService(subject, 12, {
   "serves-before-catching-up": 9,
 });
 testDamagedValues(subject, 12);
-// The command of the guarantees page. In its tenth run, a replica waits for a damaged value in the middle of an entry at
-// which the replicas are compared.
+// docs/guarantees.md tells readers to simulate with this setting. With seed 10, a replica pauses in the middle of a log
+// entry to fetch a damaged value, and the checker must not mistake its half-applied state for a divergence.
 testSettings(subject, 12, { damagePermille: 20 });
