@@ -109,9 +109,10 @@ const ROWS = {
 
 /**
  * These files run while no other job does. They keep the processor busy by themselves, and their members must answer each
- * other in real time.
+ * other in real time. `upgrade-services` starts three nodes with six services each, which takes about 15 seconds of
+ * processor time.
  */
-const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/"];
+const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/", "node/upgrade-services."];
 /** Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job. */
 const FILES_PER_JOB = 60;
 /** The duration that is assumed for a job without a recorded time. */
