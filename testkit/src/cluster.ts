@@ -250,7 +250,12 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   /** Waits until nodes serve under a leader. */
   async serving(...names: readonly NodeName[]): Promise<void> {
     for (const name of names) {
-      await this.process(name).until(`${name} serves`, async () => (await this.status(name)).healthy);
+      await this.process(name).until(`${name} serves`, async () => {
+        const { healthy, reason } = await this.status(name);
+        // Throw, so that the error after the deadline says what the node was waiting for.
+        if (!healthy) throw new Error(reason);
+        return true;
+      });
     }
   }
 
