@@ -12,6 +12,7 @@ import { until } from "@quorate/testkit/wait";
 import { TAG } from "../state/commands.ts";
 import { op, txn, txnBytes, versionIs } from "../state/requests.fixture.ts";
 import type { EtcdResult } from "../state/results.ts";
+import type { EtcdStore } from "../state/store.ts";
 import { binaryOf, bytesOf } from "../wire/index.ts";
 import { type EtcdMethod, METHODS } from "../wire/methods.ts";
 import type { TxnRequest } from "../wire/kv.ts";
@@ -162,8 +163,8 @@ test("a large deletion is one response of a watch, or its fragments, and later r
   assert.equal(text.split("\n")[1], `{"result":${jsonOf(METHODS.watch, whole[0]!)}}`);
 });
 
-test("leases are granted and renewed during a deletion, and a snapshot waits for its end", async (t) => {
-  const { client, post, store } = await filled(t, 20_000, 1);
+/** Makes the store pause each deletion after its first slice, until the caller sets `mayEnd`. */
+function holdDeletions(store: EtcdStore): { hasBegun: boolean; mayEnd: boolean } {
   const applyInSlices = store.applyInSlices.bind(store);
   const deletion = { hasBegun: false, mayEnd: false };
   function* held(begun: EtcdResult | Slices<EtcdResult>): Work<EtcdResult> {
@@ -174,6 +175,12 @@ test("leases are granted and renewed during a deletion, and a snapshot waits for
     const begun = applyInSlices(command);
     return command[0] === TAG.deleteRange ? Slices.begin(held(begun)) : begun;
   };
+  return deletion;
+}
+
+test("leases are granted and renewed during a deletion, and a snapshot waits for its end", async (t) => {
+  const { client, post, store } = await filled(t, 20_000, 1);
+  const deletion = holdDeletions(store);
   const deleted = client.delete("k", "l");
   await until("the deletion has begun", () => deletion.hasBegun);
   const snapshot = post("maintenance/snapshot", {});
@@ -192,6 +199,25 @@ test("leases are granted and renewed during a deletion, and a snapshot waits for
   assert.equal(store.lease("7")?.renewals, 2);
   const [first] = (await (await snapshot).text()).split("\n");
   assert.match(first!, new RegExp(`"revision":"${store.revision}"`));
+});
+
+test("a hash that is requested during a deletion is that of the whole revision in its header", async (t) => {
+  const { client, store } = await filled(t, 20_000, 1);
+  const hashes = async () => {
+    const answers = await Promise.all([client.call(METHODS.hash, {}), client.call(METHODS.hashKV, {})]);
+    return answers.map(({ header, hash }, method) => `method ${method}, revision ${header?.revision}: ${hash}`);
+  };
+  const before = await hashes();
+  const deletion = holdDeletions(store);
+  const deleted = client.delete("k", "l");
+  await until("the deletion has begun", () => deletion.hasBegun);
+  const during = hashes();
+  // The calls share a connection, so the member has received the two requests once it answers this one.
+  await client.call(METHODS.status, {});
+  deletion.mayEnd = true;
+  await deleted;
+  const whole = [...before, ...(await hashes())];
+  for (const each of await during) assert.ok(whole.includes(each), `${each} is none of ${whole.join("; ")}`);
 });
 
 test("a member commits a put between the steps of a list", async (t) => {

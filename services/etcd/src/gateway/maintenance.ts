@@ -68,10 +68,7 @@ export class MaintenanceService {
         call.respond(METHODS.defragment.response.toBytes({ header: this.header() }));
       });
     });
-    operations.unary(path("Hash"), (call) => {
-      const hash = this.store.digest() % 2 ** 32;
-      call.respond(METHODS.hash.response.toBytes({ header: this.header(), hash }));
-    });
+    operations.unary(path("Hash"), (call) => this.hash(call));
     operations.unary(path("Snapshot"), (call) => void this.snapshot(call));
     operations.unary(path("HashKV"), (call, message) => this.hashKv(call, message));
     operations.unary(path("MoveLeader"), (call, message) => this.moveLeader(call, message));
@@ -154,6 +151,16 @@ export class MaintenanceService {
       if (call.done || this.calls.refuses(call, needsRoot)) return;
       const database = this.store.database();
       new SnapshotStream(call, this.group, database, this.header(), CLUSTER_VERSION).continue();
+    });
+  }
+
+  /** Answers with the hash of this member's own state, which needs no majority. */
+  private hash(call: ServerCall): void {
+    // Wait for any large command that is half applied, because such a state belongs to no revision.
+    this.group.whenReadable("stale", ({ type }) => {
+      if (type !== "readable") return call.finish(Status.unavailable, "etcdserver: server stopped");
+      const hash = this.store.digest() % 2 ** 32;
+      call.respond(METHODS.hash.response.toBytes({ header: this.header(), hash }));
     });
   }
 
