@@ -327,6 +327,27 @@ test("replica-S22: if the last copy is lost after a command was accepted, all me
   assert.equal(cluster.shelf(leader).get(0)?.length, 77);
 });
 
+test("replica-S22: a member serves no read while it waits for a value in the middle of an entry", () => {
+  const cluster = filled(2);
+  const { leader, sim } = cluster;
+  const before = cluster.at(leader).log.lastIndex;
+  // Both commands go into one entry, and only the second needs the damaged value.
+  for (const key of [1, 0]) cluster.put(leader, key, 77);
+  while (cluster.at(leader).log.lastIndex === before) sim.step();
+  damage(cluster, leader, 0);
+  while (!cluster.at(leader).execution.isUnfinished && sim.now < 20_000) sim.step();
+  assert.equal(cluster.shelf(leader).get(1)?.length, 77);
+  assert.throws(() => cluster.shelf(leader).get(0), ValueLost);
+  const lengths: unknown[] = [];
+  for (const level of ["linearizable", "local", "stale"] as const) {
+    sim.request(leader, { type: "read", level }, ({ type }) => {
+      lengths.push(type === "readable" ? cluster.shelf(leader).get(0)?.length : type);
+    });
+  }
+  sim.runFor(5000);
+  assert.deepEqual(lengths, [77, 77, 77]);
+});
+
 test("replica-S22: a sender gets a lost value from the receiver of its snapshot, if only that has a copy", () => {
   const cluster = filled(3);
   const { follower: node, sim } = cluster;
