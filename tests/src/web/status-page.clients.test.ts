@@ -59,7 +59,8 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
 
       await cluster.process(third!).killed();
       await page.getByRole("heading", { name: "One more failure can stop the cluster" }).waitFor();
-      await page.getByText(`without ${leader} only 1 of the 2 voters`).waitFor();
+      const refusal = `etcd needs ${leader}: .* would need 2 working voters .* no answer from ${third}`;
+      await page.getByText(new RegExp(refusal)).waitFor();
       assert.ok(await page.getByRole("button", { name: "Remove" }).isDisabled());
       assert.deepEqual(problems, []);
     } finally {
