@@ -7,14 +7,25 @@ import type { TestContext } from "node:test";
 
 const endings = new WeakMap<TestContext, (() => unknown)[]>();
 
-/** Registers a cleanup function to run when the test ends. Cleanups run in reverse order of registration. */
+/**
+ * Registers a cleanup function to run when the test ends. Cleanups run in reverse order of registration. If one fails, the
+ * test fails with its error, and the others still run, because whatever they leave open would keep the process from ending.
+ */
 export function atEnd(t: TestContext, end: () => unknown): void {
   const known = endings.get(t);
   if (known !== undefined) return void known.push(end);
   const stack = [end];
   endings.set(t, stack);
   t.after(async () => {
-    for (const each of stack.toReversed()) await each();
+    const errors: unknown[] = [];
+    for (const each of stack.toReversed()) {
+      try {
+        await each();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   });
 }
 

@@ -45,7 +45,8 @@ export async function ask(...args: readonly string[]): Promise<Ran> {
 export class Running extends Program {
   constructor(t: TestContext, args: readonly string[], env?: Variables) {
     super(process.execPath, [COMMAND, ...args], env, { stdio: ["ignore", "pipe", "pipe"] });
-    atEnd(t, () => this.terminate());
+    // A command that ignores SIGTERM fails the test. It must still end, or the test's process would wait for it.
+    atEnd(t, () => this.terminate().finally(() => this.kill()));
   }
 
   /** Waits for an output line that satisfies `wanted`. The first `from` lines are skipped. */
