@@ -32,9 +32,11 @@ export class ChubbyLocks implements LockClient {
     const cell = new Chubby(this.options);
     try {
       const lock = await acquire(cell, path, options);
-      const { value } = options;
+      const { value, signal } = options;
       const isHeld = (): boolean => lock.isHeld;
-      if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value)))) throw lost(path);
+      if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value, { signal })))) throw lost(path);
+      // The caller may have given up since the lock was granted. Work that started now would never hear of that.
+      signal.throwIfAborted();
       const result = await work({ token: lock.generation, signal: lock.signal });
       if (!isHeld()) throw lost(path);
       return result;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { connect } from "@quorate/client";
+import { atEnd } from "@quorate/testkit/cleanup";
 import { NEEDS_SIGNALS } from "@quorate/testkit/platform";
 
 import { ask, Running } from "../harness.fixture.ts";
@@ -56,5 +57,18 @@ test("commands under a lock", NEEDS_SIGNALS, async (t) => {
     await holder.line(() => true);
     holder.child.kill("SIGUSR1");
     assert.deepEqual([await holder.exited, holder.stderr], [3, ""]);
+  });
+
+  await t.test("a candidate that is stopped between Chubby's grant and its command does not start it", async (t) => {
+    const file = ["/primary", "--endpoints", urls.chubby];
+    await ask("file", "set", ...file, "nobody");
+    // The winner writes its name into the file, and that write waits for a paused client that has the file in its cache.
+    const watch = new Running(t, ["file", "watch", ...file]);
+    await watch.line((line) => line === "nobody");
+    watch.pause();
+    atEnd(t, () => watch.resume());
+    const candidate = new Running(t, ["elect", ...file, "--", "echo", "leads"]);
+    await candidate.until("it has the lock", async () => (await ask("elect", ...file)).status === 0);
+    assert.deepEqual([await candidate.terminate(), candidate.stdout], [75, ""]);
   });
 });
