@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+
+import { within } from "@quorate/testkit/wait";
 
 import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
 import { Cells } from "./cells.ts";
@@ -45,4 +49,24 @@ test("a directory is mirrored to another cell, and both have names", async (t) =
   stop.abort();
   await running;
   await assert.rejects(cells.read("/ls/asia/config/a"), /not in a known cell; the cells are: \/ls\/local, \/ls\/eu/);
+});
+
+test("a mirror stops while it waits for a cell that does not answer", async (t) => {
+  const silent = createServer((socket) => t.after(() => socket.destroy())).listen(0, "127.0.0.1");
+  t.after(() => silent.close());
+  await once(silent, "listening");
+  const endpoints = [`127.0.0.1:${(silent.address() as AddressInfo).port}`];
+  const target = new Chubby({ endpoints, timeoutMs: 3_600_000 });
+  t.after(() => target.close({ timeoutMs: 0 }));
+  const mirror = new Mirror({
+    source: { endpoints: [await startCell(t)], settings: SETTINGS },
+    target,
+    from: "/config",
+    onError: (path, error) => assert.fail(`${path}: ${error.message}`),
+  });
+  const stop = new AbortController();
+  const running = mirror.run(stop.signal);
+  await once(silent, "connection");
+  stop.abort();
+  await within("the mirror stops", running);
 });

@@ -23,6 +23,8 @@ export interface MirrorOptions {
 }
 
 const RETRY_MS = 1000;
+/** The closing of a handle cannot be cancelled, so the mirror does not wait for it. */
+const IN_BACKGROUND = { timeoutMs: 0 };
 
 export class Mirror {
   private readonly options: MirrorOptions;
@@ -40,7 +42,7 @@ export class Mirror {
     this.source = new Chubby({ ...options.source, onEvent });
   }
 
-  /** Copies until the signal aborts. */
+  /** Copies until the signal aborts. That also cancels the call in progress, so a cell that is down does not delay the end. */
   async run(signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.wake(), { once: true });
     this.note(this.options.from);
@@ -52,7 +54,7 @@ export class Mirror {
         continue;
       }
       this.changed.delete(path);
-      await this.update(path);
+      await this.update(path, signal);
     }
     await this.source.close();
   }
@@ -62,23 +64,24 @@ export class Mirror {
     this.wake();
   }
 
-  private async update(path: string): Promise<void> {
+  private async update(path: string, signal: AbortSignal): Promise<void> {
     try {
-      await this.copy(path);
+      await this.copy(path, signal);
     } catch (error) {
+      if (signal.aborted) return;
       if (!(error instanceof ChubbyError)) throw error;
       this.options.onError?.(path, error);
       if (error.reason === "permission") return;
       this.changed.add(path);
-      await pause(RETRY_MS);
+      await pause(RETRY_MS, { signal });
     }
   }
 
-  private async copy(path: string): Promise<void> {
+  private async copy(path: string, signal: AbortSignal): Promise<void> {
     const { target } = this.options;
     const place = this.placeOf(path);
-    const file = await this.source.read(path);
-    const old = await target.read(place);
+    const file = await this.source.read(path, { signal });
+    const old = await target.read(place, { signal });
     // The client can only subscribe to a directory. So if the mirrored path is a file or does not exist, poll it
     // instead. That is cheap, because the client's cache answers until the path changes.
     if (path === this.options.from && file?.stat.isDirectory !== true) {
@@ -86,52 +89,52 @@ export class Mirror {
       if (file !== undefined && isSame(file.stat, old?.stat)) return;
     }
     if (file === undefined || (old && old.stat.isDirectory !== file.stat.isDirectory)) {
-      await this.remove(place);
+      await this.remove(place, signal);
     }
     if (file === undefined) return;
-    if (!file.stat.isDirectory) return this.write(place, file);
+    if (!file.stat.isDirectory) return this.write(place, file, signal);
     // Subscribe to the directory before listing it, so that no change is missed.
-    await this.watch(path);
-    const directory = await target.open(place, { create: "may", isDirectory: true });
-    await directory.close();
-    const children = await this.source.list(path);
-    const copies = new Map((await target.list(place)).map((each) => [each.path, each]));
+    await this.watch(path, signal);
+    const directory = await target.open(place, { create: "may", isDirectory: true, signal });
+    await directory.close(IN_BACKGROUND);
+    const children = await this.source.list(path, { signal });
+    const copies = new Map((await target.list(place, { signal })).map((each) => [each.path, each]));
     for (const child of children) {
       const copy = copies.get(this.placeOf(child.path));
       copies.delete(this.placeOf(child.path));
-      if (!isSame(child, copy)) await this.update(child.path);
+      if (!isSame(child, copy)) await this.update(child.path, signal);
     }
-    for (const rest of copies.keys()) await this.remove(rest);
+    for (const rest of copies.keys()) await this.remove(rest, signal);
   }
 
-  private async write(place: string, { contents }: FileContents): Promise<void> {
-    const file = await this.options.target.open(place, { create: "may", contents });
-    if (!file.isCreated) await file.write(contents);
-    await file.close();
+  private async write(place: string, { contents }: FileContents, signal: AbortSignal): Promise<void> {
+    const file = await this.options.target.open(place, { create: "may", contents, signal });
+    if (!file.isCreated) await file.write(contents, { signal });
+    await file.close(IN_BACKGROUND);
   }
 
-  private async remove(place: string): Promise<void> {
+  private async remove(place: string, signal: AbortSignal): Promise<void> {
     const { target } = this.options;
-    const old = await target.read(place);
+    const old = await target.read(place, { signal });
     if (old === undefined) return;
     if (old.stat.isDirectory) {
-      for (const { path } of await target.list(place)) await this.remove(path);
+      for (const { path } of await target.list(place, { signal })) await this.remove(path, signal);
     }
-    const file = await target.open(place);
+    const file = await target.open(place, { signal });
     try {
-      await file.delete();
+      await file.delete({ signal });
     } finally {
-      await file.close();
+      await file.close(IN_BACKGROUND);
     }
   }
 
-  private async watch(path: string): Promise<void> {
+  private async watch(path: string, signal: AbortSignal): Promise<void> {
     if (this.watched.get(path)?.isOpen === true) return;
     const onEvent = (event: string, changed: string): void => {
       if (event === "handleInvalid") this.watched.delete(path);
       this.note(changed);
     };
-    const options = { rights: ["read"], interests: ["children"], onEvent } as const;
+    const options = { rights: ["read"], interests: ["children"], onEvent, signal } as const;
     this.watched.set(path, await this.source.open(path, options));
   }
 
