@@ -35,7 +35,7 @@ export class ChubbyLocks implements LockClient {
       const { value, signal } = options;
       const isHeld = (): boolean => lock.isHeld;
       if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value, { signal })))) throw lost(path);
-      // The caller may have given up since the lock was granted. Work that started now would never hear of that.
+      // Do not start the work if the caller has cancelled. The work gets only the lock's signal, so nothing would stop it.
       signal.throwIfAborted();
       const result = await work({ token: lock.generation, signal: lock.signal });
       if (!isHeld()) throw lost(path);

@@ -14,7 +14,7 @@ export interface HoldOptions {
   readonly shared: boolean;
   /** Whether to fail as `busy` instead of waiting. */
   readonly ifFree: boolean;
-  /** Cancels the wait for the lock. Once it has aborted, the work does not start. */
+  /** Cancels the call at any time before the work starts. It does not stop work that is already running. */
   readonly signal: AbortSignal;
 }
 

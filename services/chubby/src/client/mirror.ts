@@ -23,7 +23,10 @@ export interface MirrorOptions {
 }
 
 const RETRY_MS = 1000;
-/** The closing of a handle cannot be cancelled, so the mirror does not wait for it. */
+/**
+ * Makes a handle's `close` return without waiting for the cell's answer. `close` takes no signal, so waiting for it during
+ * an outage would keep the mirror from stopping.
+ */
 const IN_BACKGROUND = { timeoutMs: 0 };
 
 export class Mirror {
@@ -42,7 +45,10 @@ export class Mirror {
     this.source = new Chubby({ ...options.source, onEvent });
   }
 
-  /** Copies until the signal aborts. That also cancels the call in progress, so a cell that is down does not delay the end. */
+  /**
+   * Keeps the mirror current until `signal` aborts, which also cancels any request in progress. It then ends its session with
+   * the source cell, which takes about 3 s if that cell is down.
+   */
   async run(signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.wake(), { once: true });
     this.note(this.options.from);
