@@ -51,22 +51,25 @@ test("a directory is mirrored to another cell, and both have names", async (t) =
   await assert.rejects(cells.read("/ls/asia/config/a"), /not in a known cell; the cells are: \/ls\/local, \/ls\/eu/);
 });
 
-test("a mirror stops while it waits for a cell that does not answer", async (t) => {
-  const silent = createServer((socket) => t.after(() => socket.destroy())).listen(0, "127.0.0.1");
-  t.after(() => silent.close());
-  await once(silent, "listening");
-  const endpoints = [`127.0.0.1:${(silent.address() as AddressInfo).port}`];
-  const target = new Chubby({ endpoints, timeoutMs: 3_600_000 });
-  t.after(() => target.close({ timeoutMs: 0 }));
-  const mirror = new Mirror({
-    source: { endpoints: [await startCell(t)], settings: SETTINGS },
-    target,
-    from: "/config",
-    onError: (path, error) => assert.fail(`${path}: ${error.message}`),
+for (const down of ["source", "target"]) {
+  test(`a mirror stops while it waits for a ${down} cell that does not answer`, async (t) => {
+    const silent = createServer((socket) => t.after(() => socket.destroy())).listen(0, "127.0.0.1");
+    t.after(() => silent.close());
+    await once(silent, "listening");
+    const unanswered = { endpoints: [`127.0.0.1:${(silent.address() as AddressInfo).port}`], timeoutMs: 3_600_000 };
+    const answered = { endpoints: [await startCell(t)], settings: SETTINGS };
+    const target = new Chubby(down === "target" ? unanswered : answered);
+    t.after(() => target.close({ timeoutMs: 0 }));
+    const mirror = new Mirror({
+      source: down === "source" ? unanswered : answered,
+      target,
+      from: "/config",
+      onError: (path, error) => assert.fail(`${path}: ${error.message}`),
+    });
+    const stop = new AbortController();
+    const running = mirror.run(stop.signal);
+    await once(silent, "connection");
+    stop.abort();
+    await within("the mirror stops", running);
   });
-  const stop = new AbortController();
-  const running = mirror.run(stop.signal);
-  await once(silent, "connection");
-  stop.abort();
-  await within("the mirror stops", running);
-});
+}
