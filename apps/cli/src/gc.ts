@@ -44,29 +44,28 @@ export function collectLater(): void {
 }
 
 /**
- * The size at which {@link limitYoungGeneration} stops V8's young generation from growing, for both semi-spaces
- * together.
+ * {@link limitYoungGeneration} lets a semi-space, which is one half of V8's young generation, double as long as it has
+ * less room than this. So it stops growing at 4 MB.
  */
-const YOUNG_BYTES = 8 << 20;
+const SEMI_SPACE_BYTES = 3 << 20;
 
 /**
- * Keeps V8's young generation at a quarter of its usual size, for `quorate etcd`. Under load, V8 grows it to 32 MB,
- * which is a quarter of a member's memory. A member gains nothing from that, because its data lives outside the heap
- * and the objects of a request die at once.
+ * Keeps V8's young generation small, for `quorate etcd`. Under load, V8 grows it to 32 MB on Node 22 and to about
+ * 50 MB on Node 26, which is a quarter of a member's memory. A member gains nothing from that, because its data lives
+ * outside the heap and the objects of a request die at once.
  *
  * V8 reads `--max-semi-space-size` only at its start, so we switch the growth off and on instead. It has to be switched
- * on again because V8 shrinks the young generation of an idle process.
+ * on again because V8 shrinks the young generation of an idle process. We never shrink it ourselves, and
+ * a member's start has usually grown it to 16 MB.
  */
 export function limitYoungGeneration(): void {
   const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ");
-  const isChosen = /semi.space/.test(options);
-  // From V8 13 on, the young generation is sized differently, and we have not measured the flag's effect there.
-  const isKnown = Number.parseInt(process.versions.v8, 10) < 13;
-  if (isChosen || !isKnown) return;
+  if (/semi.space/.test(options)) return;
   let mayGrow = true;
   const observer = new PerformanceObserver(() => {
+    // `space_size` is no measure of the room, because from Node 24 on it counts only the pages that V8 is using just now.
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-    const isSmall = (young?.space_size ?? 0) < YOUNG_BYTES;
+    const isSmall = young === undefined || young.space_used_size + young.space_available_size < SEMI_SPACE_BYTES;
     if (isSmall !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isSmall ? 2 : 1}`);
     mayGrow = isSmall;
   });
