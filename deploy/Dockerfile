@@ -1,11 +1,11 @@
 # Builds an image with the `quorate` command: docker build -f deploy/Dockerfile -t quorate .
-FROM node:22-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /source
 COPY . .
 # Discard any packages copied from the host, because they may have been built for another system.
 RUN rm -rf node_modules && npm run pack
 
-FROM node:22-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /source/quorate-*.tgz /tmp/
 # The package's optional peer dependencies are Ethereum's libraries and the database drivers for transactions. With them,
 # the image can run every service. They come with prebuilt binaries, so no install script has to run.

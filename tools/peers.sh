@@ -46,10 +46,10 @@ declare -A recipes=(
   [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
-  [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-20]="from_conda nodejs=20" # The oldest release that the package accepts.
-  [node-22]="from_conda nodejs=22" # The release in our image, on which tools/image-node.mjs runs the long tests.
+  [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
+  [node-26]="from_conda nodejs=26" # The release in our image, on which tools/image-node.mjs runs the long tests.
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"

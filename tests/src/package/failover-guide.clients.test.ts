@@ -19,7 +19,6 @@ test("the failover page's tests pass in Vitest", async (t) => {
   for (const page of ["testing-failover", "leader-election"]) {
     for (const [file, code] of filesOf(`docs/guides/${page}.md`)) installed.write(file, code);
   }
-  const node = peerFile("node", "env/bin/node");
-  const report = await installed.succeeds(`NO_COLOR=1 HOST=127.0.0.1 ${node} ${vitest}/vitest.mjs run`);
+  const report = await installed.succeeds(`NO_COLOR=1 HOST=127.0.0.1 node ${vitest}/vitest.mjs run`);
   assert.match(report, /Tests +3 passed \(3\)/);
 });

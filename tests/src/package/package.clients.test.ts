@@ -15,7 +15,6 @@ import { ENTRY_POINTS, exampleOf, guideExamples } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 import { STORE_A_DOCUMENT, TOUR } from "./programs.ts";
 
-const NEWEST_NODE = peerFile("node", "env/bin/node");
 const WITH_TSX = `env NODE_OPTIONS=--import=${import.meta.resolve("tsx")}`;
 const TOOLS = peerFile("tools", "node_modules");
 const GUIDE = [...guideExamples().keys()].map((file) => `import "./${file}";`).join("\n");
@@ -34,9 +33,9 @@ after(() => installed.remove());
 
 for (const [runtime, command] of [
   ["Node 20", `${WITH_TSX} ${peerFile("node-20", "env/bin/node")}`],
-  ["this Node", process.execPath],
+  ["Node 22", peerFile("node-22", "env/bin/node")],
   ["Node 24", peerFile("node-24", "env/bin/node")],
-  ["Node 26", NEWEST_NODE],
+  ["Node 26", peerFile("node-26", "env/bin/node")],
   ["Bun", peerFile("bun", "node_modules/.bin/bun")],
   ["Deno", `${peerFile("deno", "node_modules/.bin/deno")} run --allow-all`],
 ]) {
@@ -59,7 +58,7 @@ for (const [runtime, command] of [
 }
 
 const JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
-const VITEST = `${NEWEST_NODE} ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
+const VITEST = `node ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
 for (const [runner, command, file, header] of [
   [
     "Vitest with fake timers",
@@ -97,7 +96,7 @@ test("the libraries and the client of documents run in a browser, from bundles o
   );
   await build({ entryPoints: [entry], bundle: true, outfile: `${installed.directory}/esbuild.js` });
   installed.write("index.html", `<script type="module" src="./page.mjs"></script>`);
-  await installed.succeeds(`${NEWEST_NODE} ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`);
+  await installed.succeeds(`node ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`);
   const node = installed.start("npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents");
   t.after(() => node.kill());
   const [, address] = await node.prints(/n1 serves .*http ([\d.:]+)/, COMMAND_MS);

@@ -11,7 +11,6 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { blocksOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
 
-const NEWEST_NODE = peerFile("node", "env/bin/node");
 const TOOLS = peerFile("tools", "node_modules");
 
 const installed = new InstalledPackage();
@@ -59,8 +58,8 @@ test("each test in the guide passes, or fails with the text that the guide shows
 });
 
 for (const [version, node] of [
-  ["this Node", "node"],
-  ["Node 26", NEWEST_NODE],
+  ["Node 22", peerFile("node-22", "env/bin/node")],
+  ["Node 26", peerFile("node-26", "env/bin/node")],
 ]) {
   test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
     await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
@@ -199,14 +198,14 @@ const fs = require("node:fs");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { simulate } = require("quorate/testing"); ${EXPECT}`;
 
-const RUN_VITEST = `${NEWEST_NODE} ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
+const RUN_VITEST = `node ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
 const RUN_JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
 
 for (const [runner, command, file, header] of [
   ["Node 20", `${peerFile("node-20", "env/bin/node")} --test`, "node.test.mjs", NODE],
-  ["this Node", "node --test", "node.test.mjs", NODE],
+  ["Node 22", `${peerFile("node-22", "env/bin/node")} --test`, "node.test.mjs", NODE],
   ["Node 24", `${peerFile("node-24", "env/bin/node")} --test`, "node.test.mjs", NODE],
-  ["Node 26", `${NEWEST_NODE} --test`, "node.test.mjs", NODE],
+  ["Node 26", `${peerFile("node-26", "env/bin/node")} --test`, "node.test.mjs", NODE],
   ["Vitest", RUN_VITEST, "vitest.test.mjs", VITEST],
   ["Vitest with fake timers", RUN_VITEST, "vitest.test.mjs", `${VITEST} vi.useFakeTimers();`],
   ["Jest", RUN_JEST, "jest.test.cjs", JEST],

@@ -48,9 +48,7 @@ test("the guide's tests pass in Vitest", async () => {
   installed.write("all.test.js", `${IMPORTS} import { expect, test, vi } from "vitest"; ${WITH_VI}`);
   // In a file of its own, the job's test has to load the backend while the timers are fake.
   installed.write("job.test.ts", filesOf("docs/guides/unit-tests.md").get("job.test.ts")!);
-  await installed.succeeds(
-    `${peerFile("node", "env/bin/node")} ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS} all job`,
-  );
+  await installed.succeeds(`node ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS} all job`);
 });
 
 test("the guide's tests pass in Jest, with timers that are fake from the start", async () => {
@@ -73,7 +71,7 @@ test("fake timers work in node:test", async () => {
       for (let n = 0; n < 1000; n++) await q.lock("a", (lock) => lock.put("a", "1"));
     });`,
   );
-  for (const peer of ["node-20", "node"]) await installed.succeeds(`${peerFile(peer, "env/bin/node")} native.js`);
+  for (const peer of ["node-20", "node-26"]) await installed.succeeds(`${peerFile(peer, "env/bin/node")} native.js`);
 });
 
 test("Sinon's fake timers, which also replace performance.now in node:perf_hooks, cost no holder its lock", async () => {

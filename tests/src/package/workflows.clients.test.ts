@@ -94,7 +94,7 @@ test("a release needs a tag with the package's version, and publishes with the w
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const step = (name: string, tag: string): Promise<Ran> => {
     const variables = {
-      PATH: `${peerFile("node", "env/bin")}:${process.env["PATH"]}`,
+      PATH: `${peerFile("node-26", "env/bin")}:${process.env["PATH"]}`,
       GITHUB_ACTIONS: "true",
       GITHUB_REF_NAME: tag,
       ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,
