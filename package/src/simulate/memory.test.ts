@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import { test } from "node:test";
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import v8 from "node:v8";
 import vm from "node:vm";
+
+import { until } from "@quorate/testkit/wait";
 
 import { simulate } from "./simulate.ts";
 import type { TestContext } from "./test-context.ts";
@@ -42,12 +44,14 @@ for (const [name, leave] of Object.entries(LEFTOVERS)) {
       runs.push(new WeakRef(held));
       await context.host("worker", () => leave(held, context)).done;
     });
-    // A WeakRef keeps its target alive until the current turn of the event loop has ended.
-    await nextTurn();
-    collectGarbage();
     // The latest run is exempt, because the runtime may still refer to the code that it has executed last.
-    const retained = runs.slice(0, -1).filter((run) => run.deref() !== undefined);
-    assert.equal(retained.length, 0);
+    const finished = runs.slice(0, -1);
+    // One collection is not always enough. A WeakRef keeps its target alive until the current turn of the event loop has
+    // ended, and V8 holds on to a function and its variables while another thread optimizes it.
+    await until("the finished runs are collected", () => {
+      collectGarbage();
+      return finished.every((run) => run.deref() === undefined);
+    });
   });
 }
 
