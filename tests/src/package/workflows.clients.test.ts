@@ -26,6 +26,9 @@ function actionlint(files: readonly string[], input?: string): Promise<Ran> {
   return new Program(tool("actionlint"), args, {}, { cwd: ROOT }).complete(input);
 }
 
+/** The major version of the newest Node with long-term support, which is the one in our image. */
+const NEWEST_NODE = Number(/^FROM node:(\d+)/m.exec(read("deploy/Dockerfile"))![1]);
+
 test("the workflows pass actionlint and shellcheck", async () => {
   const { status, stdout, stderr } = await actionlint(FILES);
   assert.equal(status, 0, stdout + stderr);
@@ -66,9 +69,8 @@ function temporary(t: TestContext): string {
 
 test("the tests run on the oldest Node that the package accepts, and on each newer one with long-term support", () => {
   const { engines } = JSON.parse(read("package/package.json")) as { readonly engines: { readonly node: string } };
-  const [, newest] = /\[node\]="from_conda nodejs=(\d+)"/.exec(read("tools/peers.sh"))!;
   const versions = [engines.node.replace(">=", "")];
-  for (let major = Number.parseInt(versions[0]!) + 2; major <= Number(newest); major += 2) versions.push(`${major}`);
+  for (let major = Number.parseInt(versions[0]!) + 2; major <= NEWEST_NODE; major += 2) versions.push(`${major}`);
   assert.deepEqual(JSON.parse(/^ +node: (\[.*\])$/m.exec(read(".github/workflows/test.yml"))![1]!), versions);
 });
 
@@ -94,7 +96,7 @@ test("a release needs a tag with the package's version, and publishes with the w
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const step = (name: string, tag: string): Promise<Ran> => {
     const variables = {
-      PATH: `${peerFile("node-26", "env/bin")}:${process.env["PATH"]}`,
+      PATH: `${peerFile(`node-${NEWEST_NODE}`, "env/bin")}:${process.env["PATH"]}`,
       GITHUB_ACTIONS: "true",
       GITHUB_REF_NAME: tag,
       ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,
@@ -114,8 +116,12 @@ test("a release needs a tag with the package's version, and publishes with the w
 
 test("the job that publishes waits for the tests, may prove its identity, and has the npm that is tested above", () => {
   const [job] = /^ {2}package:\n(?: {4}.*\n)+/m.exec(read(".github/workflows/release.yml"))!;
-  const [, tested] = /\[node\]="from_conda nodejs=(\d+)"/.exec(read("tools/peers.sh"))!;
-  for (const line of ["needs: [test, all-tests]", "environment: npm", "id-token: write", `node-version: ${tested}`]) {
+  for (const line of [
+    "needs: [test, all-tests]",
+    "environment: npm",
+    "id-token: write",
+    `node-version: ${NEWEST_NODE}`,
+  ]) {
     assert.ok(job.includes(` ${line}\n`), line);
   }
 });
