@@ -95,8 +95,8 @@ export async function httpForm(endpoint: string, { path, body, messages, method 
     form["status"] = await line();
     await readFields("header");
     const pieces = length === undefined ? [] : [await take(() => length!)];
-    const lacksChunks = (): boolean =>
-      length === undefined && pieces.filter((piece) => piece.endsWith("\n")).length !== messages;
+    // Each message is one line, wherever the chunks end.
+    const lacksChunks = (): boolean => length === undefined && pieces.join("").split("\n").length - 1 !== messages;
     while (lacksChunks()) {
       const size = Number.parseInt(await line(), 16);
       if (size === 0) {

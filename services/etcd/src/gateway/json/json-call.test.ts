@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { createServer } from "node:http";
+import { type AddressInfo, connect } from "node:net";
 import { Writable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 
 import { type HttpRequest, type HttpResponse, Status } from "@quorate/grpc";
@@ -47,4 +50,19 @@ test("a message is sent whole while there is memory for it, and otherwise in par
 test("an error replaces a message that was held back, and cuts off one that has begun", async () => {
   assert.deepEqual(await writesOf(new SharedBudget(10_000), 15), ['{"error":"stopped","message":"stopped","code":14}']);
   assert.doesNotMatch((await writesOf(new SharedBudget(200), 15)).join(""), /stopped/);
+});
+
+test("messages that are sent in the same tick get an HTTP chunk each", async (t) => {
+  const server = createServer((request, response) => {
+    const call = new JsonCall(request, response, JSON_METHODS.get("watch")!, new SharedBudget(10_000));
+    call.send(new Uint8Array());
+    call.send(new Uint8Array());
+    call.finish(Status.ok);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
+  socket.write("POST /v3/watch HTTP/1.1\r\nHost: etcd\r\nConnection: close\r\n\r\n");
+  const chunk = 'e\r\n{"result":{}}\n\r\n';
+  assert.ok((await text(socket)).endsWith(`\r\n\r\n${chunk}${chunk}0\r\n\r\n`));
 });

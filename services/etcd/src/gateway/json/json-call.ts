@@ -142,8 +142,7 @@ export class JsonCall implements ServerCall {
 
   send(bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
     if (this.done) return;
-    this.sendHeaders();
-    this.response.write(`${JSON.stringify({ result: this.decode(bytes, start, end) })}\n`);
+    this.writeChunk(`${JSON.stringify({ result: this.decode(bytes, start, end) })}\n`);
   }
 
   beginMessage(length: number): void {
@@ -207,8 +206,21 @@ export class JsonCall implements ServerCall {
     const isDue = this.isStream && this.parts === undefined;
     this.unsent = this.unsent !== undefined && hasRoom && !isDue ? all : undefined;
     if (this.unsent !== undefined) return;
+    this.writeChunk(all, () => this.give(all.length));
+  }
+
+  /**
+   * Sends text as an HTTP chunk of its own, because clients such as etcd3gw parse each chunk as one message. Node 26
+   * joins all writes of a tick into one chunk, unless the socket is corked already. They still leave in one system call.
+   */
+  private writeChunk(text: string, onWritten?: () => void): void {
     this.sendHeaders();
-    this.response.write(all, () => this.give(all.length));
+    const { socket } = this.response;
+    if (socket?.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    this.response.write(text, onWritten);
   }
 
   private charge(amount: number): void {
