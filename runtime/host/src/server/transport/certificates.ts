@@ -65,7 +65,9 @@ export function mutualTls(certificates: PeerTls | HostTls): RenewableOptions {
   const keyOf = isHostTls(certificates) ? certificates.keyOf : undefined;
   // On the server side, `node:tls` calls `pskCallback` with different parameters.
   const pskCallback = keyOf && ((_socket: unknown, identity: string) => keyOf(identity) ?? null);
-  return { ...certificates, pskCallback, requestCert: true, rejectUnauthorized: true };
+  // With a pre-shared key, the handshake itself proves that the client has the key. We must not ask for a certificate
+  // then, because Node 26 would close the connection for lack of one.
+  return { ...certificates, pskCallback, requestCert: keyOf === undefined, rejectUnauthorized: true };
 }
 
 /**
