@@ -9,6 +9,11 @@ import { Authority, type Identity, type Issue } from "./authority.ts";
 /** Flags of a node, by name. */
 type Flags = Readonly<Record<string, string>>;
 
+/** A DNS name that the certificates of all nodes' client ports have. */
+export const CLUSTER_NAME = "cluster.test";
+/** `@grpc/grpc-js` needs these options to reach our nodes over TLS, because on Node 26 it cannot verify an IP address. */
+export const GRPC_JS_OPTIONS: Readonly<Record<string, string>> = { "grpc.ssl_target_name_override": CLUSTER_NAME };
+
 export class Security {
   readonly authority: Authority = new Authority("the cluster's authority");
   private readonly directory: string;
@@ -26,7 +31,7 @@ export class Security {
   /** Flags of `quorate serve` with new certificates. */
   nodeFlags(name: string): Flags {
     return {
-      ...this.shown("--cert-file", "--key-file", { names: [name, this.host] }),
+      ...this.shown("--cert-file", "--key-file", { names: [name, this.host, CLUSTER_NAME] }),
       ...this.shown("--peer-cert-file", "--peer-key-file", { names: [name] }),
       "--trusted-ca-file": this.write(this.authority.pem),
       "--peer-trusted-ca-file": this.write(this.authority.pem),

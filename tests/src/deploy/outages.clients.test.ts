@@ -12,6 +12,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { type Cluster, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
+import { GRPC_JS_OPTIONS } from "@quorate/testkit/security";
 import { until } from "@quorate/testkit/wait";
 import { Etcd3 } from "etcd3";
 
@@ -48,7 +49,8 @@ test("Prometheus notices outages", (t) =>
     const prometheus = new Prometheus(cluster);
     const backups = { areOn: true };
     const { credentials } = cluster.security!;
-    const client = new Etcd3({ hosts: cluster.endpoints().map((at) => `https://${at}`), credentials });
+    const hosts = cluster.endpoints().map((at) => `https://${at}`);
+    const client = new Etcd3({ hosts, credentials, grpcOptions: GRPC_JS_OPTIONS });
     const file = path.join(cluster.directory, "backup");
     const stops = [
       repeat(200, () => client.put("key").value("value").exec()),

@@ -1,5 +1,6 @@
 /** A client of one node: the npm `etcd3` without its retries, so that tests see every outcome. */
 
+import { GRPC_JS_OPTIONS } from "@quorate/testkit/security";
 import {
   Etcd3,
   GRPCCancelledError,
@@ -35,13 +36,14 @@ export function connect(...endpoints: readonly string[]): Etcd3 {
 
 /** Creates a client like {@link connect}, but over TLS. */
 export function connectSecurely(endpoint: string, credentials: NonNullable<IOptions["credentials"]>): Etcd3 {
-  return dial({ hosts: [`https://${endpoint}`], credentials });
+  return dial({ hosts: [`https://${endpoint}`], credentials, grpcOptions: GRPC_JS_OPTIONS });
 }
 
-function dial(options: Pick<IOptions, "hosts" | "credentials">): Etcd3 {
+function dial(options: Pick<IOptions, "hosts" | "credentials" | "grpcOptions">): Etcd3 {
   return new Etcd3({
     ...options,
     grpcOptions: {
+      ...options.grpcOptions,
       "grpc.initial_reconnect_backoff_ms": 50,
       "grpc.min_reconnect_backoff_ms": 50,
       "grpc.max_reconnect_backoff_ms": 300,

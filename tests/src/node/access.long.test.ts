@@ -11,7 +11,7 @@ import { operatorHeaders } from "@quorate/http";
 import type { Identity } from "@quorate/testkit/authority";
 import { type Cluster, withCluster } from "@quorate/testkit/cluster";
 import { NodeProcess, quorate } from "@quorate/testkit/node-process";
-import type { Security } from "@quorate/testkit/security";
+import { CLUSTER_NAME, type Security } from "@quorate/testkit/security";
 import { until } from "@quorate/testkit/wait";
 import type { Etcd3 } from "etcd3";
 
@@ -96,7 +96,7 @@ test("SIGHUP renews certificates and ends the connections of revoked ones, witho
   withCluster({ tls: true }, async (cluster) => {
     const security = securityOf(cluster);
     const { authority } = security;
-    const [first, second] = [1, 2].map(() => authority.issue({ names: ["n1", cluster.host] }));
+    const [first, second] = [1, 2].map(() => authority.issue({ names: ["n1", cluster.host, CLUSTER_NAME] }));
     const files = {
       "--cert-file": security.write(first!.cert),
       "--key-file": security.write(first!.key),
