@@ -29,7 +29,10 @@ export function atEnd(t: TestContext, end: () => unknown): void {
   });
 }
 
-/** A directory that is removed at the end of the test. */
+/**
+ * A directory that is removed at the end of the test. Stop whatever writes to it with {@link atEnd}. A `t.after` would run only after
+ * the removal, which fails if a file appears meanwhile, and Node then skips the remaining hooks.
+ */
 export function temporaryDirectory(t: TestContext): string {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
   // Retry, because Windows keeps the files of a killed process open for a moment.

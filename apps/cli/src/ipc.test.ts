@@ -5,7 +5,7 @@ import { once } from "node:events";
 import path from "node:path";
 import { test } from "node:test";
 
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 
 test("a node stops if its parent has exited while the node was loading", async (t) => {
   const dataDir = path.join(temporaryDirectory(t), "n1");
@@ -14,7 +14,7 @@ test("a node stops if its parent has exited while the node was loading", async (
     env: { ...process.env, NODE_TEST_CONTEXT: "" },
     stdio: ["ignore", "ignore", "ignore", "ipc"],
   });
-  t.after(() => node.kill("SIGKILL"));
+  atEnd(t, () => node.kill("SIGKILL"));
   const exited = once(node, "exit");
   node.disconnect();
   assert.deepEqual(await exited, [0, null]);

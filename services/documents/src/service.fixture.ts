@@ -6,6 +6,7 @@ import { type Group, type Node } from "@quorate/host";
 import { router, upgradeRouter } from "@quorate/http";
 import { systemClock } from "@quorate/service";
 import { defaultsOf } from "@quorate/service/settings";
+import { atEnd } from "@quorate/testkit/cleanup";
 import { rethrow, startService } from "@quorate/testkit/service";
 import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
@@ -66,7 +67,7 @@ export async function startDocuments(
     },
     dataDir === undefined ? {} : { dataDir },
   );
-  t.after(started.stop);
+  atEnd(t, started.stop);
   return { ...started, url: `ws://${started.endpoint}/documents` };
 }
 
@@ -90,7 +91,7 @@ export function openWithYWebsocket(
     disableBc: true,
     params,
   });
-  t.after(() => {
+  atEnd(t, () => {
     provider.destroy();
     // Destroying the document stops its awareness timer.
     doc.destroy();

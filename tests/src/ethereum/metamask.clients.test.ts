@@ -10,7 +10,7 @@ import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { DEVELOPMENT_KEYS } from "@quorate/ethereum";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { withCluster } from "@quorate/testkit/cluster";
 import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
 import { DEADLINE_MS, until } from "@quorate/testkit/wait";
@@ -44,7 +44,7 @@ async function openWallet(t: TestContext): Promise<Page> {
   // Block all other hosts. The controllers also call MetaMask's own servers, and carry on when they get no answer.
   const args = ["--no-sandbox", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"];
   const browser = await chromium.launch({ executablePath: CHROMIUM, args });
-  t.after(() => browser.close());
+  atEnd(t, () => browser.close());
   const page = await browser.newPage();
   await page.goto(url);
   return page;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { Doc, SharedText } from "@quorate/crdt/document";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
 
@@ -31,7 +31,7 @@ function share(
   options: Omit<SharedDocumentOptions, "name"> & { readonly name?: string },
 ): SharedDocument {
   const shared = new SharedDocument({ name: "notes", ...options });
-  t.after(() => shared.close({ timeoutMs: 0 }));
+  atEnd(t, () => shared.close({ timeoutMs: 0 }));
   return shared;
 }
 
@@ -55,7 +55,7 @@ test("the example in the README", limits, async (t) => {
   const notes = new SharedDocument({ endpoints, name: "notes", doc });
   doc.root("text", SharedText).insert(0, "Hello");
   // endregion
-  t.after(() => notes.close());
+  atEnd(t, () => notes.close());
   const yjs = new Y.Doc();
   const other = share(t, { endpoints, doc: yjsReplica(Y, yjs) });
   await until(() => yjs.getText("text").toJSON() === "Hello");

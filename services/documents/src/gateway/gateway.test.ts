@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { encode } from "@quorate/kernel";
 import type { ThreadHost } from "@quorate/service";
 import { defaultsOf } from "@quorate/service/settings";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { rethrow, startService } from "@quorate/testkit/service";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
@@ -42,7 +42,7 @@ test("a checkpoint is written long before the log has --checkpoint-bytes", async
     } = replicate.mock.calls[0]!;
     return { group: result!, machine, close: () => prepared.close(0) };
   });
-  t.after(stop);
+  atEnd(t, stop);
   await until(() => group.status().role === "leader");
   const snapshot = t.mock.method(machine, "snapshot");
   await group.execute(editOf("a", checkpointBytes / 8));

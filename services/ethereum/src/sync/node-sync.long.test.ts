@@ -3,7 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import { type Block, blockCodec, hashOf } from "@quorate/blockchain";
 import { decode, encode } from "@quorate/kernel";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import { createTx } from "@ethereumjs/tx";
 import { type Address, bytesToHex, setLengthLeft } from "@ethereumjs/util";
@@ -30,7 +30,7 @@ const DEPLOY = `0x67${CODE}5f5260086018f3` as const;
 
 async function start(t: TestContext, options: SteppedOptions): Promise<SteppedNode> {
   const node = await SteppedNode.start(options);
-  t.after(() => node.close());
+  atEnd(t, () => node.close());
   return node;
 }
 

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import type { FullRecord } from "../state/data-tree.ts";
 import { create, remove, TestClient } from "../state/requests.fixture.ts";
@@ -21,7 +21,7 @@ test("an export has large data that is deleted meanwhile, and its import keeps t
   const pieces = exportTree(client.store, { hasZxid: true });
   for (let i = 0; i < COUNT; i++) client.do(remove(`/${i}`));
   const spool = new Spool(directory);
-  t.after(() => spool.close());
+  atEnd(t, () => spool.close());
   const tree = await readSnapshotFile(Readable.from(pieces), { spool });
   assert.equal(client.store.values.sizes().memoryBytes, 0);
   assert.deepEqual(fs.readdirSync(directory), []);
