@@ -1,7 +1,7 @@
 /** The store in PostgreSQL. Each operation is one call of a function in postgres-tables.ts. */
 
 import type { RunOptions } from "@quorate/calls";
-import type { Server } from "@quorate/postgres";
+import type { Server, Tables } from "@quorate/postgres";
 import { Database } from "@quorate/postgres/database";
 
 import type { ClusterMember } from "../service.ts";
@@ -25,10 +25,13 @@ export class PostgresStore implements Store {
   readonly members: readonly ClusterMember[];
   private readonly database: Database;
   private readonly useTimeline: boolean;
+  private readonly version: number;
 
-  constructor(servers: readonly Server[], timeoutMs: number, useTimeline: boolean) {
+  /** @param tables - A test passes those of an imagined later release. */
+  constructor(servers: readonly Server[], timeoutMs: number, useTimeline: boolean, tables: Tables = CLIENT_TABLES) {
     this.members = servers.map(({ endpoint }) => ({ name: endpoint, urls: [`postgres://${endpoint}`] }));
-    this.database = new Database(servers, CLIENT_TABLES, timeoutMs);
+    this.database = new Database(servers, tables, timeoutMs);
+    this.version = tables.version;
     this.useTimeline = useTimeline;
   }
 
@@ -42,7 +45,7 @@ export class PostgresStore implements Store {
     options: StoreOptions,
   ): Promise<AnswerOf<Name>> {
     // The JSON needs no escaping, because everything that comes from the application is a number, a flag or hexadecimal.
-    const text = `SELECT ${SCHEMA}.call(${CLIENT_TABLES.version}, ${this.useTimeline}, '${name}', '${JSON.stringify(request)}')`;
+    const text = `SELECT ${SCHEMA}.call(${this.version}, ${this.useTimeline}, '${name}', '${JSON.stringify(request)}')`;
     for (;;) {
       const answer = await this.database.query(text, { ...options, effect: EFFECTS[name] });
       // Without an answer, the function has done other work first, and has not executed the operation.

@@ -49,16 +49,6 @@ test("a second role is told how to get its privileges, and the migration can be 
   });
 });
 
-test("tables of another version are neither used nor overwritten", async (t) => {
-  const { client, sql } = await start(t);
-  const q = client();
-  await q.put("a", "1");
-  await sql("CREATE OR REPLACE FUNCTION quorate_client.version() RETURNS int LANGUAGE sql AS 'SELECT 2'");
-  const message = /have version 2, but this release of Quorate needs version 1/;
-  await assert.rejects(q.put("a", "2"), { code: "refused", outcome: "never", message });
-  await assert.rejects(sql(migration()), message);
-});
-
 test("a server that hides its timeline is refused, and the error names the option", async (t) => {
   const { address, client, sql } = await start(t);
   await sql("REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC");

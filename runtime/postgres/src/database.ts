@@ -27,7 +27,7 @@ import { messageOf } from "@quorate/kernel";
 import type { Server } from "./address.ts";
 import { Connection, loadDriver, type Wait } from "./connection.ts";
 import { loginFailure, queryFailure, sqlStateOf } from "./failures.ts";
-import { schemaAdvice, type Tables, tableStatements } from "./tables.ts";
+import { firstUseStatement, OUTDATED, schemaAdvice, type Tables } from "./tables.ts";
 import { Turns } from "./turns.ts";
 
 export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground" | "signal"> {
@@ -79,8 +79,8 @@ const HEARTBEAT_MS = 30_000;
 /** How long a login may take, for example while a database that has scaled to zero wakes up. */
 const LOGIN_MS = 30_000;
 const LISTEN_WAIT = { timeoutMs: 10_000, isBackground: true };
-/** The SQLSTATEs of a missing schema, table or function. */
-const MISSING = new Set(["3F000", "42P01", "42883"]);
+/** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
+const MISSING = new Set(["3F000", "42P01", "42883", OUTDATED]);
 const NO_PRIVILEGE = "42501";
 
 export class Database {
@@ -93,7 +93,7 @@ export class Database {
   private readonly turns = new Turns(CONNECTIONS);
   private readonly connections = new Set<Connection>();
   private readonly pools: Pool[] = [];
-  /** Whether a query has succeeded. Tables that are missing after that may be in the middle of a restore, which creating them would break. */
+  /** Whether a query has succeeded. Tables that are missing or outdated after that may be in the middle of a restore, which changing them would break. */
   private hasSeenTables = false;
   /** The pool whose connection last served an urgent query, such as a lock's renewal. The next one goes to the same server. */
   private dedicated: Pool | undefined;
@@ -102,7 +102,7 @@ export class Database {
   private failure: string | undefined;
 
   /**
-   * @param tables - The tables to create if they are missing at first use.
+   * @param tables - The tables to create or upgrade at first use.
    * @param timeoutMs - The timeout of a query, including its retries.
    */
   constructor(servers: readonly Server[], tables: Tables, timeoutMs: number) {
@@ -287,7 +287,7 @@ export class Database {
     try {
       return await run().catch(async (error: unknown) => {
         if (this.hasSeenTables || !MISSING.has(sqlStateOf(error))) throw error;
-        await connection.query([BEGIN, ...tableStatements(this.tables)].join(";\n"), wait);
+        await connection.query(`${BEGIN}; ${firstUseStatement(this.tables)}`, wait);
         return run();
       });
     } catch (error) {
@@ -296,11 +296,11 @@ export class Database {
         const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
         throw new QuorateError("refused", `${advice} (${messageOf(error)})`);
       }
-      if (this.hasSeenTables && MISSING.has(sqlStateOf(error))) {
-        const remedy = `unless a restore is under way, restart this process or run quorate schema ${this.tables.part} URL --apply`;
+      if (MISSING.has(sqlStateOf(error))) {
+        const remedy = `unless a restore is under way, run quorate schema ${this.tables.part} URL --apply`;
         throw new NodeFailure(
           "rejected",
-          `PostgreSQL at ${endpoint}: Quorate's tables have disappeared: ${remedy} (${messageOf(error)})`,
+          `PostgreSQL at ${endpoint}: Quorate's tables have disappeared or were replaced: ${remedy} (${messageOf(error)})`,
         );
       }
       const failure = queryFailure(endpoint, error);

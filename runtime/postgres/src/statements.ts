@@ -1,5 +1,7 @@
 /** The pieces of SQL that the parts' tables and functions have in common. */
 
+import { OUTDATED, versionFault } from "./tables.ts";
+
 /** Settings for a function that keep each statement on its index, because our tables can grow a thousandfold between two runs of ANALYZE. */
 export const FUNCTION_SETTINGS = `SET plan_cache_mode = force_generic_plan
   SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`;
@@ -23,14 +25,16 @@ export function statementsIn(schema: string): Statements {
 }
 
 /**
- * Returns the first lines of the function that a part calls. They refuse another version and a standby, and make the commit durable.
- * The function needs the parameter `client_version`, and a text variable called `ignored`.
+ * Returns the first lines of the function that a part calls. They refuse a standby and a release that these tables do not serve,
+ * and make the commit durable. The function needs the parameter `client_version`, and a text variable called `ignored`.
  */
 export function callChecks(schema: string): string {
-  return `IF client_version <> ${schema}.version() THEN
-        RAISE 'the tables in ${schema} have version %, but this release of Quorate needs version %', ${schema}.version(), client_version;
+  return `IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
+      IF client_version > ${schema}.version() THEN
+        RAISE 'the tables in ${schema} still have version %', ${schema}.version() USING ERRCODE = '${OUTDATED}';
+      ELSIF client_version < ${schema}.version() - 1 THEN
+        RAISE '${versionFault(schema, "%", "%")}', ${schema}.version(), client_version;
       END IF;
-      IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
       -- These two settings must last until the commit, which those in the declaration of a function do not.
       IF current_setting('synchronous_commit') IN ('off', 'local') THEN ignored := set_config('synchronous_commit', 'on', true); END IF;
       IF current_setting('client_min_messages') = 'error' THEN ignored := set_config('client_min_messages', 'warning', true); END IF;`;

@@ -26,6 +26,11 @@ function programs(): string | undefined {
   return found.find((directory) => fs.existsSync(path.join(directory, "postgres")));
 }
 
+/** Returns the path of one of PostgreSQL's programs, such as `pg_dump`. */
+export function postgresProgram(name: string): string {
+  return path.join(programs() ?? "", name);
+}
+
 export class PostgresServer {
   readonly url: string;
   readonly password: string = PASSWORD;
@@ -42,7 +47,7 @@ export class PostgresServer {
     this.url = `postgres://bank@${host}:${PORT}/bank`;
     this.process.variables["PGPASSWORD"] = PASSWORD;
     if (primary !== undefined) {
-      this.process.run(this.program("pg_basebackup"), [
+      this.process.run(postgresProgram("pg_basebackup"), [
         "-d",
         primary.url,
         "-D",
@@ -56,7 +61,7 @@ export class PostgresServer {
     const passwordFile = path.join(this.process.directory, "password");
     fs.writeFileSync(passwordFile, PASSWORD);
     const flags = ["-U", "bank", "--auth=scram-sha-256", "--encoding=UTF8", "--locale=C"];
-    this.process.run(this.program("initdb"), ["-D", "data", ...flags, `--pwfile=${passwordFile}`]);
+    this.process.run(postgresProgram("initdb"), ["-D", "data", ...flags, `--pwfile=${passwordFile}`]);
   }
 
   /**
@@ -73,7 +78,7 @@ export class PostgresServer {
       ...settings,
     ];
     const flags = all.flatMap((setting) => ["-c", setting]);
-    this.process.start(this.program("postgres"), ["-D", "data", ...flags]);
+    this.process.start(postgresProgram("postgres"), ["-D", "data", ...flags]);
     const { default: pg } = await import("pg");
     await this.process.serving(async () => {
       const { host } = this;
@@ -149,7 +154,7 @@ export class PostgresServer {
 
   /** Runs one of PostgreSQL's programs, such as `pg_dump`, as the superuser in the server's directory. */
   run(program: string, ...args: readonly string[]): void {
-    this.process.run(this.program(program), ["-h", this.host, "-U", "bank", ...args]);
+    this.process.run(postgresProgram(program), ["-h", this.host, "-U", "bank", ...args]);
   }
 
   /** Sets the server's clock ahead of the real one, or behind it. The first call must come before the start. */
@@ -194,9 +199,5 @@ export class PostgresServer {
 
   remove(): Promise<void> {
     return this.process.remove();
-  }
-
-  private program(name: string): string {
-    return path.join(programs() ?? "", name);
   }
 }

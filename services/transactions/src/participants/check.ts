@@ -17,8 +17,8 @@ export interface Checked {
 
 /** Timeout of the check. It is longer than the connection timeout, and shorter than the command line's timeout. */
 const CHECK_MS = 10_000;
-/** PostgreSQL's error codes when another process creates the same table at the same time. */
-const CREATED: readonly string[] = ["23505", "42P07", "42710"];
+/** PostgreSQL's error codes when another process creates the same table at the same time, or uses one that needs an upgrade. */
+const CREATED: readonly string[] = ["23505", "42P07", "42710", "55P03"];
 const ATTEMPTS = 10;
 
 /**

@@ -41,7 +41,7 @@ import {
   withPassword,
 } from "./participant.ts";
 import { useMysqlPassword } from "./passwords.ts";
-import { mariaDbSchema, schemaError, schemaStatements } from "./schema.ts";
+import { mariaDbSchema, needsUpgrade, schemaError, schemaStatements } from "./schema.ts";
 
 /**
  * Finds a table that does not use InnoDB. The columns have aliases because MySQL would otherwise return their names in
@@ -167,19 +167,21 @@ export class MariaDbParticipant implements Participant, Database {
     }
   }
 
-  /** Creates our tables if they are missing, checks that marker rows can be written, and returns the identity. */
+  /** Creates or upgrades our tables, checks that marker rows can be written, and returns the identity. */
   private async checkTables(): Promise<string> {
     const { schema, branches } = this;
     const probe = `INSERT INTO ${branches} (branch, state)
       SELECT id, tx FROM ${schema}.identity, ${schema}.keys WHERE false`;
-    try {
-      await this.rows(probe);
-    } catch (error) {
-      // Try before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
-      if (!hasCause(error, ...NO_TABLE)) throw error;
+    // Look before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
+    const [found] = await this.rows(`SELECT max(version) AS version FROM ${schema}.versions`).catch(
+      (error: unknown) => {
+        if (hasCause(error, ...NO_TABLE)) return [];
+        throw error;
+      },
+    );
+    if (needsUpgrade(this.name, schema, Number(found?.["version"] ?? 0)))
       await this.execute(schemaStatements(this.url.href));
-      await this.rows(probe);
-    }
+    await this.rows(probe);
     const read = async () => (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity;
     if ((await read()) === undefined) {
       await this.rows(`INSERT IGNORE INTO ${schema}.identity (id) VALUES (?)`, [randomUUID()]);

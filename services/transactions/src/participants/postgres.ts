@@ -12,6 +12,7 @@ import { randomUUID } from "node:crypto";
 import type { Outcome, TxId } from "@quorate/commit";
 import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/ledger";
 import { messageOf } from "@quorate/kernel";
+import { firstUseStatement } from "@quorate/postgres";
 import pg from "pg";
 
 import { within } from "../time.ts";
@@ -35,7 +36,7 @@ import {
 import { usePgPassword } from "./passwords.ts";
 import { endOf, obstacleToPrepare, PostgresBranch, type PostgresSession, resultWithin } from "./postgres-branch.ts";
 import { AS_LOGIN, claimKey } from "./postgres-locks.ts";
-import { POSTGRES_SCHEMA, schemaError, schemaStatements } from "./schema.ts";
+import { POSTGRES_SCHEMA, schemaError, TRANSACTION_TABLES } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /**
@@ -138,15 +139,11 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   async check(): Promise<string> {
-    const [row] = await this.rows<{ standby: boolean; tables: number }>(
-      `SELECT pg_is_in_recovery() AS standby, count(*)::int AS tables FROM pg_tables
-        WHERE schemaname = '${POSTGRES_SCHEMA}' AND tablename IN ('branches', 'identity', 'keys')`,
-    );
+    const [row] = await this.rows<{ standby: boolean }>("SELECT pg_is_in_recovery() AS standby");
     if (row?.standby === true) throw this.error(REMEDIES["25006"]!);
     const read = async () => (await this.rows<{ identity: string }>(IDENTITY))[0]?.identity;
     try {
-      // Look before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
-      if (row?.tables !== 3) await this.execute(schemaStatements(this.url));
+      await this.rows(firstUseStatement(TRANSACTION_TABLES));
       await this.rows(WRITABLE);
       if ((await read()) === undefined) {
         await this.rows(`LOCK quorate_tx.identity; INSERT INTO quorate_tx.identity

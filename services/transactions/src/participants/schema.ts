@@ -9,10 +9,11 @@
  *   connect while `branches` is locked. The first client inserts the row, so that two databases that ran the same
  *   migration still have different identities.
  * - `keys` holds the idempotency keys of transactions that run without a cluster.
+ * - `versions` lists the versions that the tables have reached, in MariaDB and MySQL only. In PostgreSQL, a function returns the version.
  */
 
 import { messageOf } from "@quorate/kernel";
-import { partStatements, schemaAdvice, type Tables } from "@quorate/postgres";
+import { partStatements, schemaAdvice, type Tables, versionFault } from "@quorate/postgres";
 
 import { ParticipantError } from "./participant.ts";
 
@@ -56,6 +57,19 @@ export function schemaError(participant: string, address: string, cause: unknown
   return new ParticipantError(participant, reason, cause);
 }
 
+/**
+ * Whether an instance that has found this version in MariaDB or MySQL must run our statements. The rules are those of
+ * `firstUseStatement` for PostgreSQL.
+ * @param found - 0 if the tables are missing.
+ * @throws ParticipantError if the version is neither ours nor its neighbour
+ */
+export function needsUpgrade(participant: string, schema: string, found: number): boolean {
+  const { version } = TRANSACTION_TABLES;
+  if (found > 0 && Math.abs(found - version) > 1)
+    throw new ParticipantError(participant, versionFault(schema, found, version));
+  return found < version;
+}
+
 function postgresStatements(): readonly string[] {
   const schema = POSTGRES_SCHEMA;
   return [
@@ -85,6 +99,9 @@ function mariaDbStatements(schema: string, user: string | undefined): readonly s
     `CREATE TABLE IF NOT EXISTS ${schema}.keys (
   ${KEY_COLUMNS},
   at timestamp NOT NULL DEFAULT current_timestamp, INDEX (at)) ENGINE=InnoDB`,
+    // These two come last, because the statements are no transaction here. An upgrade that was interrupted is then repeated.
+    `CREATE TABLE IF NOT EXISTS ${schema}.versions (version int PRIMARY KEY) ENGINE=InnoDB`,
+    `INSERT IGNORE INTO ${schema}.versions VALUES (${TRANSACTION_TABLES.version})`,
   ];
   if (user === undefined) return tables;
   const [, name = user, host = "%"] = /^(.+)@([^@]+)$/.exec(user) ?? [];
@@ -92,6 +109,7 @@ function mariaDbStatements(schema: string, user: string | undefined): readonly s
   return [
     ...tables,
     ...["branches", "identity", "keys"].map((table) => `GRANT ${PRIVILEGES} ON ${schema}.${table} TO ${account}`),
+    `GRANT SELECT ON ${schema}.versions TO ${account}`,
     // Only MySQL has this privilege and executes the comment. MariaDB lets every user list prepared branches.
     `/*!80000 GRANT XA_RECOVER_ADMIN ON *.* TO ${account} */`,
   ];
