@@ -1,36 +1,42 @@
-// An order is stored in one database and taken from the stock in another: both happen, or neither.
-// The databases are key spaces of the cluster. docs/guides/transactions.md has a whole program with SQL databases.
+// An order is stored in PostgreSQL and taken from the stock in MariaDB or MySQL: both happen, or neither.
+// ORDERS_URL and STOCK_URL name an empty database on each server, such as postgres://app:secret@localhost/shop.
 //
-//     npm install quorate
+//     npm install quorate pg mysql2 @types/pg
 //     node order.ts
 
-import { Cluster } from "quorate/testing";
-import { Transactions } from "quorate/transactions";
+import mysql, { type ResultSetHeader, type RowDataPacket } from "mysql2/promise";
+import pg from "pg";
+import { fromMysql2, fromPg, Transactions } from "quorate/transactions";
 
-const cluster = await Cluster.start({ services: ["transactions"], flags: { keyspaces: "orders,stock" } });
-const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
-// Of concurrent transactions that change the same key, only one commits. With `retry`, the others run again.
-const transactions = new Transactions({ endpoints, retry: true });
+const { ORDERS_URL, STOCK_URL = "" } = process.env;
+const ordersPool = new pg.Pool({ connectionString: ORDERS_URL });
+const stockPool = mysql.createPool(STOCK_URL);
+await ordersPool.query("CREATE TABLE orders (customer text)");
+await stockPool.query("CREATE TABLE stock AS SELECT 'lamp' AS item, 2 AS count");
+
+const transactions = new Transactions({
+  participants: {
+    stock: { url: STOCK_URL, orm: fromMysql2(stockPool) },
+    orders: { url: ORDERS_URL, orm: fromPg(ordersPool) },
+  },
+});
 
 async function order(customer: string) {
-  await transactions.run(async (tx) => {
-    await tx.keyspace("orders").put(customer, "lamp");
-    const lamps = Number(await tx.keyspace("stock").get("lamp"));
-    if (lamps === 0) throw new Error("sold out"); // also undoes the order
-    await tx.keyspace("stock").put("lamp", String(lamps - 1));
+  await transactions.run(async ({ orders, stock }) => {
+    await orders.query("INSERT INTO orders VALUES ($1)", [customer]);
+    const take = "UPDATE stock SET count = count - 1 WHERE item = 'lamp' AND count > 0";
+    const [{ affectedRows }] = await stock.query<ResultSetHeader>(take);
+    if (affectedRows === 0) throw new Error("sold out"); // also undoes the order
   });
 }
 
-await transactions.run((tx) => tx.keyspace("stock").put("lamp", "2"));
 const showRefusal = (error: Error) => console.log(`refused: ${error.message}`);
 await Promise.all(["ada", "bob", "eve"].map((customer) => order(customer).catch(showRefusal)));
-const summary = await transactions.run(async (tx) => {
-  const orders = await tx.keyspace("orders").list("");
-  return `orders: ${orders.size}, lamps left: ${Number(await tx.keyspace("stock").get("lamp"))}`;
-});
-console.log(summary);
+const { rowCount } = await ordersPool.query("SELECT * FROM orders");
+const [lamps] = await stockPool.query<RowDataPacket[]>("SELECT count FROM stock");
+console.log(`orders: ${rowCount}, lamps left: ${lamps.map((row) => row["count"]).join()}`);
 await transactions.close();
-await cluster.close();
+await Promise.all([ordersPool.end(), stockPool.end()]);
 
 // Prints:
 // refused: sold out

@@ -62,7 +62,6 @@ const ROWS = {
       "/participants/isolation.",
       "/participants/old-markers.",
       "/client/deployment.",
-      "/bank.",
       "/orm-bank.",
       "/orms.",
     ],

@@ -67,8 +67,6 @@ const LAYERS = {
   "runtime/service": ["kernel", "protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],
   "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
-  // The transaction service's key spaces are etcd stores.
-  "services/transactions": ["kernel", "lab", "protocols/*", "runtime/*", "services/etcd"],
   "runtime/http": ["kernel", "runtime/net"],
   "apps/server": ["kernel", "protocols/consensus", "runtime/*", "services/*", "apps/web"],
   "apps/web": [

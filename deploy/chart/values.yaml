@@ -12,7 +12,7 @@ image:
   # Names of Secrets with credentials for the registry.
   pullSecrets: []
 
-# Services to run besides etcd: zookeeper, chubby, transactions, documents. etcd always runs, because it answers the probes.
+# Services to run besides etcd: zookeeper, chubby, documents. etcd always runs, because it answers the probes.
 services: []
 
 # Further settings for every member, as in a configuration file, for example `electionMs: 1000`.

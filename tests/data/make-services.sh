@@ -12,8 +12,8 @@ bash tools/peers.sh earlier
 cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')/earlier"
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
-node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --keyspaces left,right \
-  --services zookeeper,chubby,transactions,documents,ethereum --checkpoint-bytes 65536 >"$work/log" 2>&1 &
+node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 \
+  --services zookeeper,chubby,documents,ethereum --checkpoint-bytes 65536 >"$work/log" 2>&1 &
 up=$!
 until curl --silent --fail 127.0.0.1:27000/health >/dev/null; do sleep 0.5; done
 
@@ -23,7 +23,6 @@ node --input-type=module <<'END'
 import { execFileSync } from "node:child_process";
 import { connect } from "quorate";
 import { Chubby } from "quorate/chubby";
-import { Transactions } from "quorate/transactions";
 import { createWalletClient, http, publicActions } from "viem";
 import { mnemonicToAccount } from "viem/accounts";
 import { hardhat } from "viem/chains";
@@ -33,7 +32,6 @@ const quorate = (input, ...words) =>
 const endpoints = ["127.0.0.1:27000", "127.0.0.1:27020", "127.0.0.1:27040"];
 const zookeeper = connect("zookeeper://127.0.0.1:27003");
 const cell = new Chubby({ endpoints });
-const transactions = new Transactions({ endpoints });
 const account = mnemonicToAccount(`${"test ".repeat(11)}junk`);
 const transport = http("http://127.0.0.1:27007");
 const wallet = createWalletClient({ account, chain: hardhat, transport }).extend(publicActions);
@@ -47,9 +45,6 @@ async function write(name) {
   await cell.open(`/config/${name}`, { create: "may", contents: name });
   await cell.open(`/nodes/${name}`, { create: "may", isEphemeral: true, contents: name });
   await cell.lock(`/locks/${name}`);
-  await transactions.run(async (tx) => {
-    for (const space of ["left", "right"]) await tx.keyspace(space).put(name, name);
-  }, { key: name });
   quorate((text += `${name}\n`), "documents", "import", "notes", "--text", "text");
   const hash = await wallet.sendTransaction({ to: `0x${"11".repeat(20)}`, value: 1n });
   await wallet.waitForTransactionReceipt({ hash, pollingInterval: 200 });
@@ -61,11 +56,6 @@ async function pad() {
   await zookeeper.put("padding", padding);
   await cell.open("/padding", { create: "may", contents: padding });
   quorate(padding, "documents", "import", "padding", "--text", "text");
-  for (let i = 0; i < 250; i++) {
-    await transactions.run(async (tx) => {
-      for (const space of ["left", "right"]) await tx.keyspace(space).put("padding", padding.slice(0, 200));
-    }, { key: String(i).padEnd(200, "x") });
-  }
 }
 
 await write("checkpoint");

@@ -1,5 +1,5 @@
 /**
- * A bank without a cluster, which `orm-bank.clients.test.ts` kills. Drizzle keeps the accounts in two PostgreSQL
+ * A bank, which `orm-bank.clients.test.ts` kills. Drizzle keeps the accounts in two PostgreSQL
  * databases, and Knex those in MariaDB. It moves money from the input line `work` to the line `rest`.
  * It prints the outcome of each transfer, and each branch that its recovery has ended.
  */

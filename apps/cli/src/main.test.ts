@@ -38,7 +38,6 @@ test("a misspelled subcommand is an unknown command, also if there is a default 
   const add = "unknown command 'ad' (did you mean add?)";
   assert.equal(await wrong("members ad n4"), add);
   assert.equal(await wrong("members ad n4 --address a:1"), add);
-  assert.equal(await wrong("tx ad orders postgres://a"), add);
   assert.match(await wrong("documents exprot notes"), /^unknown command .* mean export\?/);
   assert.match(await wrong("chain validatosr"), /^unknown command .* mean validators\?/);
   assert.match(await wrong("zookeeper improt d --auth a:b"), /^unknown command .* mean import\?/);

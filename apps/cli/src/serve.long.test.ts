@@ -115,27 +115,25 @@ test("a single node", async (t) => {
   });
 });
 
-test("a node starts or joins only with the access flags and key spaces of the data", async (t) => {
+test("a node starts or joins only with the access flags of the data", async (t) => {
   const dir = temporaryDirectory(t);
   const tokens = path.join(dir, "tokens");
   fs.writeFileSync(tokens, `app ${"t".repeat(32)}\n`);
-  const services = ["--services", "chubby,transactions"];
+  const services = ["--services", "chubby"];
   const access = ["--chubby-tokens-file", tokens];
   const mayGrow = ["--cluster", "n1=127.0.0.1:0"];
   await ask("init", "--data-dir", path.join(dir, "n1"));
-  const node = new Running(t, argumentsFor(dir, ...services, ...access, "--keyspaces", "a,b", ...mayGrow));
+  const node = new Running(t, argumentsFor(dir, ...services, ...access, ...mayGrow));
   const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
   await until(async () => (await fetch(`http://${address}/health`)).status === 200);
   await ask("members", "add", "n2", "--address", "127.0.0.1:9", "--endpoints", address);
   const second = ["--name", "n2", "--data-dir", path.join(dir, "n2"), "--peer-port", "9"];
-  const [joining, open, shifted] = await Promise.all([
+  const [joining, open] = await Promise.all([
     run(["serve", ...second, "--join", `http://${address}`]),
     run(argumentsFor(dir, ...services)),
-    run(argumentsFor(dir, ...services, ...access, "--keyspaces", "b")),
   ]);
   assert.match(joining.stderr, /--chubby-tokens-file is missing, and the cluster requires it/);
   assert.match(open.stderr, /--chubby-tokens-file is missing, and \S+kept-settings.json requires/);
-  assert.match(shifted.stderr, /--keyspaces is b, but must begin with those of \S+: a,b/);
 });
 
 test("a node with the chain of other settings says what to do", async (t) => {

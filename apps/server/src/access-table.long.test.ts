@@ -35,9 +35,9 @@ const NODE_RULES = {
 
 /**
  * Ports whose routes are not tested. `peer` and `serf` are for members, which authenticate with their own certificates
- * and key. `keyspaces` is a second name for the first key space's port.
+ * and key.
  */
-const WITHOUT_ROUTES = new Set(["peer", "serf", "keyspaces"]);
+const WITHOUT_ROUTES = new Set(["peer", "serf"]);
 
 function filesOf(t: TestContext): (content: string) => string {
   const directory = temporaryDirectory(t);
@@ -181,7 +181,7 @@ test("a node that requires certificates serves no client without one, even on it
   const authority = new Authority("authority");
   const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
   const files = { certFile: file(cert), keyFile: file(key), trustedCaFile: file(authority.pem) };
-  const addresses = await start(t, { ...files, clientCertAuth: true, keyspaces: "space" });
+  const addresses = await start(t, { ...files, clientCertAuth: true });
   for (const [port, address] of Object.entries(addresses)) {
     // DNS has no credentials, and serves only files that every client may read.
     if (WITHOUT_ROUTES.has(port) || port === "dns") continue;

@@ -32,7 +32,7 @@ test("no state machine takes a command of a later release for one of its own", a
 test("no two services share a setting, a port or the id of a group", () => {
   assert.deepEqual(repeated([...sections.values()].flatMap((table) => Object.keys(table))), []);
   const ports = [...NODE_PORTS, ...catalogue.flatMap((service) => service.ports)];
-  const offsets = ports.flatMap(({ offset, count }) => range(offset, count));
+  const offsets = ports.map(({ offset }) => offset);
   assert.deepEqual(repeated(offsets), []);
   assert.ok(7500 + Math.max(...offsets) < portBaseOf(7500, 1));
   const ids = catalogue.flatMap(({ groupId, groupCount }) => (groupId === 0 ? [] : range(groupId, groupCount)));

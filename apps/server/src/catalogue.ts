@@ -19,13 +19,6 @@ export const catalogue: readonly Service[] = [
 /** Services that a node runs by default. */
 export const USUAL_SERVICES: readonly string[] = catalogue.filter(({ isDefault }) => isDefault).map(({ name }) => name);
 
-/** Returns the service that owns a group, or undefined if the group belongs to an application. */
-export function serviceOfGroup(group: string): Service | undefined {
-  return catalogue.find(({ name, namedGroups }) => {
-    return group === name || (namedGroups !== undefined && group.startsWith(namedGroups.prefix));
-  });
-}
-
 /**
  * Imports the module that implements a service.
  * @throws ServerError if the service's optional packages are missing, or have versions that do not work.

@@ -11,7 +11,7 @@ import { done, type Operation, operation, refused } from "@quorate/service";
 import { StorageError } from "@quorate/storage";
 import * as v from "valibot";
 
-import { serviceOfGroup } from "./catalogue.ts";
+import { servicesNamed } from "./catalogue.ts";
 
 const MOVE_MS = 10_000;
 const DEFRAG_MS = 3_600_000;
@@ -24,7 +24,7 @@ export function consensusOperations(node: Pick<Node, "groups">): readonly Operat
   return [
     operation("/consensus/move", v.strictObject({ group: v.string(), to: v.string() }), async ({ group: name, to }) => {
       const group = node.groups.find((each) => each.name === name);
-      const engines = serviceOfGroup(name)?.engines ?? [];
+      const engines = servicesNamed([name])[0]?.engines ?? [];
       if (group === undefined) return unknown(name);
       if (!isEngineName(to) || !engines.includes(to)) {
         const reason = `${name} cannot use "${to}", only ${engines.join(" or ")}`;

@@ -435,9 +435,6 @@ export class RunningNode {
         requestTls: () => this.request.tls,
         peersUseTls: (settings.hostTls ?? settings.peerTls) !== undefined,
         version: version(),
-        // The cast is safe because the settings stored under a service's name were validated against that service's
-        // definitions.
-        settingsOf: (other) => settings.ofService.get(other.name) as never,
       },
       settings.ofService.get(name)!,
     );

@@ -1,5 +1,5 @@
 /**
- * Measures transactions under contention, with and without a Quorate cluster. Each transaction updates one row in
+ * Measures transactions under contention. Each transaction updates one row in
  * PostgreSQL and one in MariaDB. The callers are split over two independent clients. Each item below compares two
  * loads, which take turns.
  *
@@ -28,7 +28,6 @@ import {
 import mysql from "mysql2/promise";
 import pg from "pg";
 
-import { HOST, startQuorate } from "../clusters.ts";
 import { BASELINE, OURS, Samples, setting } from "../samples.ts";
 import { repeat } from "./rates.ts";
 
@@ -60,12 +59,7 @@ async function update(tx: DistributedTransaction<Databases>, id: number, isRever
 }
 
 /** Compares a load with its baseline. `orders` is the address of PostgreSQL, or of the PgBouncer in front of it. */
-async function measure(
-  what: string,
-  orders: string,
-  endpoints: readonly string[] | undefined,
-  loads: Readonly<Record<string, Load>>,
-): Promise<void> {
+async function measure(what: string, orders: string, loads: Readonly<Record<string, Load>>): Promise<void> {
   const secret = `file:${passwordFile}`;
   const pools = [0, 1].map(
     () =>
@@ -79,9 +73,9 @@ async function measure(
       orders: { url: orders, secret, orm: fromPg(p) },
       stock: { url: mariadb.url, secret, orm: fromMysql2(m) },
     };
-    return new Transactions<Databases>({ participants, endpoints, retry: true });
+    return new Transactions<Databases>({ participants, retry: true });
   });
-  // Run one unmeasured transaction first, which waits for a leader and registers the databases.
+  // Run one unmeasured transaction first, which creates Quorate's tables.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
   // Round 0 warms up, and does not count.
   for (let round = 0; round <= ROUNDS; round++) {
@@ -102,20 +96,20 @@ async function measure(
   await Promise.all(pools.flat().map((pool) => pool.end()));
 }
 
-async function measureAll(where: string, endpoints?: readonly string[]): Promise<void> {
+async function measureAll(): Promise<void> {
   const sameRows = (tx: DistributedTransaction<Databases>) => update(tx, 0);
-  // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
+  // One database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
   // prepare step in that role.
-  const options = endpoints === undefined ? { decidedBy: "stock" } : {};
-  await measure(`opposite lock orders instead of one, ${where}`, postgres.url, endpoints, {
+  const options = { decidedBy: "stock" };
+  await measure("opposite lock orders instead of one", postgres.url, {
     [OURS]: { callers: 8, work: (tx, caller) => update(tx, 0, caller >= 4) },
     [BASELINE]: { callers: 8, work: sameRows },
   });
-  await measure(`24 callers instead of 12 behind PgBouncer, ${where}`, bouncer.url, endpoints, {
+  await measure("24 callers instead of 12 behind PgBouncer", bouncer.url, {
     [OURS]: { callers: 24, work: sameRows, options },
     [BASELINE]: { callers: 12, work: sameRows, options },
   });
-  await measure(`serializable instead of default isolation, ${where}`, postgres.url, endpoints, {
+  await measure("serializable instead of default isolation", postgres.url, {
     [OURS]: { callers: 8, work: update, options: { isolation: "serializable" } },
     [BASELINE]: { callers: 8, work: update },
   });
@@ -132,17 +126,7 @@ try {
     await database.query(`INSERT INTO items VALUES ${values}`);
     await pool.end();
   }
-  await measureAll("no cluster");
-  const cluster = startQuorate({ services: "transactions" });
-  try {
-    await cluster.ready;
-    await measureAll(
-      "with a cluster",
-      cluster.ports.map((port) => `${HOST}:${port - 2}`),
-    );
-  } finally {
-    await cluster.stop();
-  }
+  await measureAll();
   samples.print("Commits under contention");
 } finally {
   await Promise.all([bouncer.remove(), postgres.remove(), mariadb.remove()]);

@@ -47,7 +47,7 @@ labels:
 {{- end -}}
 {{- end }}
 
-{{/* The ports for clients, by name. Chubby, transactions and documents use the HTTP port. */}}
+{{/* The ports for clients, by name. Chubby and documents use the HTTP port. */}}
 {{- define "quorate.clientPorts" -}}
 http: 7500
 etcd: 7502

@@ -4,8 +4,6 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { operatorHeaders } from "@quorate/http";
-
 import { connect, type Lock, type Quorate } from "../entries/index.ts";
 import { Cluster, type ClusterOptions } from "../entries/testing.ts";
 
@@ -145,28 +143,6 @@ test("a cluster that cannot start says why", async () => {
 test("a cluster starts if its first service has no leader", { timeout: 20_000 }, async (t) => {
   const { cluster } = await start(t, { nodes: 1, services: ["serf", "etcd"] });
   assert.equal(await cluster.leader(), "n1");
-});
-
-test("all key spaces keep their addresses when a node restarts", async (t) => {
-  const flags = { keyspaces: "a,b,c" };
-  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
-  const addresses = () => ["a", "b", "c"].map((name) => cluster.address("n1", `keyspace-${name}`));
-  const before = addresses();
-  await cluster.restart("n1");
-  assert.deepEqual(addresses(), before);
-});
-
-test("a key space can be moved to another consensus protocol", async (t) => {
-  const flags = { keyspaces: "a" };
-  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
-  await cluster.leader("keyspace-a");
-  const response = await fetch(`http://${cluster.address("n1", "http")}/consensus/move`, {
-    method: "POST",
-    headers: { "Content-Type": "application/json", ...operatorHeaders(cluster.address("n1", "http")) },
-    body: JSON.stringify({ group: "keyspace-a", to: "zab" }),
-  });
-  const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };
-  assert.deepEqual(await response.json(), moved);
 });
 
 test("the wait for a leader ends at its timeout or signal, and a closed cluster refuses calls", async (t) => {

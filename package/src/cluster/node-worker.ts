@@ -40,8 +40,7 @@ function portsOf(all: Addresses): Readonly<Record<string, number | undefined>> {
   const ports = Object.entries(all).map(([name, address]) => {
     return [portSetting(name), parseAddress(address)?.port] as const;
   });
-  // Skip ports that have no setting of their own, such as those of key spaces. The node derives them from its other
-  // ports.
+  // Skip ports that have no setting of their own. The node derives them from its other ports.
   return Object.fromEntries(ports.filter(([name]) => name in settingTable));
 }
 

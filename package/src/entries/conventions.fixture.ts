@@ -54,7 +54,9 @@ const OPENERS = {
   "SharedDocument.constructor": (options: object) =>
     new SharedDocument({ endpoints: http(), name: "a", doc: new Doc({ client: 1 }), logger, ...options }),
   simulate: (options: object) => simulate({ seeds: 1, ...options }, work),
-  "Transactions.constructor": (options: object) => new Transactions({ endpoints: http(), logger, ...options }),
+  // The node stands in for a database, because it answers nothing while it is paused.
+  "Transactions.constructor": (options: object) =>
+    new Transactions({ participants: { shop: `postgres://app@${http()[0]}/shop` }, logger, ...options }),
 };
 
 interface Closable extends AsyncDisposable {
@@ -162,18 +164,10 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
   Transactions: row({
     open: () => OPENERS["Transactions.constructor"]({}),
     calls: {
-      run: (transactions, options) => transactions.run((tx) => tx.keyspace("keys").get("a"), options),
-      outcome: (transactions, options) => transactions.outcome("q.ledger.1.a", options),
-      visible: (transactions, options) => transactions.visible("q.ledger.1.a", options),
+      run: (transactions, options) => transactions.run(async () => {}, options),
+      outcome: (transactions, options) => transactions.outcome("q.ledger001.1.a.shop", options),
+      visible: (transactions, options) => transactions.visible("q.ledger001.1.a.shop", options),
     },
-  }),
-  KeyspaceWork: row({
-    async open(transactions = kept(OPENERS["Transactions.constructor"]({}))) {
-      type Tx = Parameters<Parameters<Transactions["run"]>[0]>[0];
-      return (await during<Tx>((hold) => transactions.run(hold, { timeoutMs: 60_000 }))).keyspace("keys");
-    },
-    calls: { get: (keys, options) => keys.get("a", options), list: (keys, options) => keys.list("a", options) },
-    hasNoClose: true,
   }),
 
   DocumentClient: row({
@@ -363,8 +357,8 @@ export const CHECKED_CALLS: readonly string[] = [
 export function testConventions(): void {
   before(async () => {
     directory = mkdtempSync(path.join(os.tmpdir(), "quorate-conventions-"));
-    const services = ["etcd", "chubby", "documents", "transactions"];
-    cluster = await Cluster.start({ nodes: 1, services, flags: { keyspaces: "keys" } });
+    const services = ["etcd", "chubby", "documents"];
+    cluster = await Cluster.start({ nodes: 1, services });
   });
   after(async () => {
     await cluster.close();

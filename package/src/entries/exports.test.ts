@@ -17,8 +17,6 @@ const WITHOUT_OPTIONS = [
   // These obey the options of the transaction around them.
   "Transaction.get",
   "HttpWork.add",
-  "KeyspaceWork.put",
-  "KeyspaceWork.delete",
   // This runs until its signal aborts, so it has no timeout.
   "Quorate.every",
   // This returns the hooks themselves, without waiting.

@@ -1,9 +1,9 @@
 /**
- * Atomic transactions across databases, with or without the `transactions` service.
+ * Atomic transactions across databases.
  * @module quorate/transactions
  */
 
-export { type CallOptions, type ClientTls, type CloseOptions, QuorateError } from "@quorate/calls";
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
 export type { Log as Logger } from "@quorate/net/log";
 export {
   fromDrizzle,
@@ -17,16 +17,13 @@ export {
   fromTypeOrm,
   type SqlTransactionOptions,
   type HttpWork,
-  type KeyspaceWork,
   type Orm,
   OutcomeUnknown,
   type ParticipantAddress,
   type ParticipantHealth,
   type PasswordFunction,
-  type KeyspacePutOptions,
   type TransactionRunOptions,
   type DistributedTransaction,
-  TransactionAborted,
   Transactions,
   type TransactionsOptions,
   type TransactionStats,

@@ -33,15 +33,3 @@ test("a machine keeps its state over restarts, beside the services of the node",
     await node.close();
   }
 });
-
-test("a node keeps the order of its key spaces", async (t) => {
-  const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-node-"));
-  t.after(() => rm(dataDir, { recursive: true }));
-  const nodeWith = (keyspaces: string) => {
-    return new Node({ name: "n1", dataDir, services: ["transactions"], flags: { keyspaces } });
-  };
-  const node = nodeWith("a,b");
-  await node.start();
-  await node.close();
-  assert.throws(() => nodeWith("b,a"), /--keyspaces is b,a, but must begin with/);
-});

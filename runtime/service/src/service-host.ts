@@ -10,7 +10,6 @@ import type { Logger } from "@quorate/net/logging";
 
 import type { Clock } from "./clock.ts";
 import type { Operation } from "./operation.ts";
-import { type SettingTable } from "./settings/setting.ts";
 import type { View } from "./views/views.ts";
 
 /** A node of the cluster. */
@@ -54,13 +53,6 @@ export interface ServiceHost {
   readonly peersUseTls: boolean;
   /** The release of Quorate. */
   readonly version: string;
-  /** Returns another service's settings, even if this node does not run that service. */
-  readonly settingsOf: <S>(service: { readonly name: string; readonly settings: SettingTable<S> }) => S;
-  /**
-   * Looks up another service on this node and declares a dependency on it: if that service fails later, so does this
-   * one. The other service must have a lower `groupId`. Returns undefined if the node does not run it.
-   */
-  readonly uses: (name: string) => PreparedService | undefined;
   /**
    * Reports that the service cannot continue, with the same effect as an error in one of its processes. The node closes
    * the service, shows the error's message to operators, and restarts it from disk, unless the error has `isPermanent:

@@ -17,8 +17,6 @@ export interface NamedPort {
   readonly name: string;
   /** Offset from the first port of the node's block. */
   readonly offset: number;
-  /** How many consecutive port numbers this entry reserves. Default 1. */
-  readonly count?: number;
   /** What the port is for, worded to complete the help text "port for …". */
   readonly description: string;
 }
@@ -46,11 +44,6 @@ export interface Service<S = object> {
    */
   readonly settings: SettingTable<S>;
   /**
-   * Lets a setting create more groups. The setting is a list of names, and each name gets a group called `prefix +
-   * name` with the next id. The list is stored with the data, and can only be appended to.
-   */
-  readonly namedGroups?: { readonly setting: string; readonly prefix: string };
-  /**
    * Returns the settings that can never change after the cluster is founded, by flag name. A member with different
    * values is rejected.
    */
@@ -61,8 +54,6 @@ export interface Service<S = object> {
    * the member list.
    */
   readonly needsMemberList?: (settings: S, founderCount: number) => boolean;
-  /** Whether a backup must capture this service's state last, because it refers to the state of other groups. */
-  readonly isSavedLast?: boolean;
   /** Returns the flags that must be added before other machines may reach the service, or "" if none is missing. */
   readonly missingForExposure?: (settings: S) => string;
   /**

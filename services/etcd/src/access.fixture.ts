@@ -1,5 +1,5 @@
 /**
- * Checks who may do what at the ports of etcd and of key spaces while authentication is enabled, over both gRPC and
+ * Checks who may do what at the ports of etcd while authentication is enabled, over both gRPC and
  * JSON.
  */
 

@@ -7,9 +7,7 @@ import { memberAddress } from "@quorate/host";
 import { type Address, formatUrl, isTrusted, parseAddress } from "@quorate/net";
 import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
-import { type Registry } from "prom-client";
 
-import { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 import { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
 import { foundingOf } from "./gateway/founders.ts";
 import type { MemberUrls } from "./gateway/members.ts";
@@ -20,23 +18,11 @@ import { EtcdStore } from "./state/store.ts";
 
 export { importSnapshot } from "./snapshot/import.ts";
 
-export interface EtcdService extends PreparedService {
-  readonly keyspace: AtomicKeyspace;
-  readonly alarms: NonNullable<PreparedService["alarms"]>;
-}
-
 /** A generous upper bound for the bytes that a command adds to its request. */
 const COMMAND_OVERHEAD = 1 << 20;
 
-/**
- * Sets up the etcd service on a node: creates the store, its replicated group and its gateway.
- * @param registry - The registry for metrics. The node's own registry can hold the metrics of only one store.
- */
-export function prepare(
-  host: ServiceHost,
-  settings: MemberSettings,
-  registry: Registry = host.node.metrics.registry,
-): EtcdService {
+/** Sets up the etcd service on a node: creates the store, its replicated group and its gateway. */
+export function prepare(host: ServiceHost, settings: MemberSettings): PreparedService {
   const { quotaBytes, etcdClientsAreOperators } = settings;
   const { node, clusterToken, changeMembers, founders } = host;
   const store = new EtcdStore();
@@ -68,21 +54,15 @@ export function prepare(
     heartbeatMs: host.group.log?.heartbeatMs,
     settings,
     tokens: tokensOf(settings),
-    registry,
+    registry: node.metrics.registry,
   });
-  const onError = (error: unknown): void => {
-    host.logger.error({ err: error }, "a call of a distributed transaction failed");
-  };
-  const keyspace = new AtomicKeyspace(store, group, (bytes) => server.isFull(bytes), onError);
   const leaveHeap = heapBudget.add(() => store.sizes().heap);
   return {
     listen: () => listen(server, host, settings),
     close: async (graceMs) => {
       leaveHeap();
       await server.close(graceMs);
-      keyspace.close();
     },
-    keyspace,
     clientUrls: settings.etcdAdvertiseUrls.map(formatUrl),
     alias: settings.member?.alias,
     alarms: () => [[group.name, server.alarms]],
@@ -120,12 +100,11 @@ function denialsOf({ clientCertificates, denialOf }: ServiceHost, clientsAreOper
   return { members: (client, header) => denialOf(client, header) && `only with the operator token: ${remedy}` };
 }
 
-function urlsOf(member: Member, { node, group, tls, peersUseTls, addressOf }: ServiceHost): MemberUrls {
+function urlsOf(member: Member, { node, tls, peersUseTls, addressOf }: ServiceHost): MemberUrls {
   const url = (port: string, isSecure: boolean): string => {
     return formatUrl({ ...parseAddress(addressOf(member, port))!, isSecure });
   };
-  // Members announce client URLs only for the main etcd store, not for additional key spaces.
-  const announced = group.name === "etcd" ? (node.announced.clientUrls.get(member.name) ?? []) : [];
+  const announced = node.announced.clientUrls.get(member.name) ?? [];
   return {
     alias: node.announced.aliases.get(member.name) || undefined,
     clientUrls: announced.length > 0 ? announced : [url("etcd", tls !== undefined)],

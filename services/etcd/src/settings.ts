@@ -134,7 +134,7 @@ export const settings: SettingTable<EtcdSettings> = {
   autoCompactionRetention: {
     argument: "<history>",
     description:
-      "history that etcd and each key space keep: auto for an hour, or less when a quota comes near; a time such as 12h; a number of revisions; 0 for all",
+      "history that etcd keeps: auto for an hour, or less when a quota comes near; a time such as 12h; a number of revisions; 0 for all",
     ...text("auto, a time such as 12h or 30m, a number of revisions, or 0", (retention) =>
       /^(?:auto|\d{1,12}[smh]?)$/.test(retention),
     ),

@@ -1,34 +1,54 @@
-/** A manager with two HTTP participants and a client, for one test. */
+/** A client with two HTTP participants and a database in memory, for one test. */
 
-import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
-import { type TransactionRunOptions, Transactions } from "./client/index.ts";
+import { type TransactionRunOptions, Transactions, type TransactionsOptions } from "./client/index.ts";
 import type { Committed } from "./client/run.ts";
-import { Account, type Manager, startManager } from "./services.fixture.ts";
+import { MemoryDatabase } from "./memory-database.fixture.ts";
+import { Directory } from "./participants/directory.ts";
+import { Participants } from "./participants/participants.ts";
+import { Account, collecting } from "./services.fixture.ts";
 
 export interface Accounts {
-  readonly manager: Manager;
+  readonly memory: MemoryDatabase;
   readonly alice: Account;
   readonly bob: Account;
   readonly transactions: Transactions;
+  /** Opens a further client of the same participants. */
+  readonly open: (options?: Partial<TransactionsOptions>) => Transactions;
 }
 
-/** Registers `alice` and `bob` with a balance of 100 each. All parts are stopped at the end of the test. */
+/** Starts `alice` and `bob` with a balance of 100 each. All parts are stopped at the end of the test. */
 export async function startAccounts(t: TestContext): Promise<Accounts> {
-  const manager = await startManager();
-  const [alice, bob] = [new Account(100), new Account(100)];
-  const transactions = new Transactions({ endpoints: [manager.endpoint], retry: true });
+  const [memory, alice, bob] = [new MemoryDatabase(), new Account(100), new Account(100)];
+  await Promise.all([alice.start(), bob.start()]);
+  replaceDatabase(t.mock, memory);
+  const participants = { alice: alice.url, bob: bob.url, memory: "postgres://memory/shop" };
+  const clients: Transactions[] = [];
+  const open: Accounts["open"] = (options) => {
+    clients.push(new Transactions({ participants, retry: true, logger: collecting([]), ...options }));
+    return clients.at(-1)!;
+  };
   t.after(async () => {
-    await transactions.close();
-    await manager.stop();
+    await Promise.all(clients.map((each) => each.close()));
     await Promise.all([alice.stop(), bob.stop()]);
   });
-  for (const [name, account] of Object.entries({ alice, bob })) {
-    await account.start();
-    assert.equal(await manager.register({ name, type: "http", url: account.url }, ""), "");
-  }
-  return { manager, alice, bob, transactions };
+  return { memory, alice, bob, transactions: open(), open };
+}
+
+/** Makes the participant `memory` of all clients lead to `database`. */
+function replaceDatabase(mock: TestContext["mock"], database: object): void {
+  const [get, checkNow] = [Reflect.get(Participants.prototype, "get"), Reflect.get(Directory.prototype, "checkNow")];
+  mock.method(Participants.prototype, "get", function (this: Participants, name: string) {
+    return name === "memory" ? Promise.resolve(database) : get.call(this, name);
+  });
+  // The cast is needed because the method is private.
+  mock.method(Directory.prototype as never, "checkNow", async function (this: Directory, candidate: { name: string }) {
+    if (candidate.name !== "memory") return checkNow.call(this, candidate);
+    const known = { identity: "memory", ledger: "memory000", canPrepare: true, warnings: [] };
+    this["checked"].set("memory", known);
+    return known;
+  } as never);
 }
 
 /** Moves 10 from `alice` to `bob`. */
@@ -37,9 +57,4 @@ export function transfer(transactions: Transactions, options: TransactionRunOpti
     await tx.http("alice").add(-10);
     await tx.http("bob").add(10);
   }, options);
-}
-
-/** Makes an account fail whenever recovery polls it for in-doubt transactions. Requests from clients still succeed. */
-export function failPolls(account: Account): void {
-  account.onInDoubt = () => Promise.reject(new Error("out of order"));
 }

@@ -1,17 +1,11 @@
-/**
- * Administrators' commands for transactions that run without a cluster. With no node to ask, the commands connect
- * directly to the participants.
- */
+/** Administrators' commands. They connect directly to the participants, so they work while the application is down. */
 
 import type { TxId } from "@quorate/commit";
 import {
-  DATABASE_LEDGERS,
   forgetLosses,
   inspectAtDecider,
   inspectDatabases,
-  isOfLedger,
   type Listing,
-  ownClock,
   parseTxId,
   resolveAtDatabases,
   type TxView,
@@ -25,7 +19,6 @@ import { answerOf, shutDown } from "./participants/participant.ts";
 import { perform, systemTimers } from "./tasks.ts";
 
 const CONNECTIONS = 4;
-const CLOCK = ownClock(systemTimers);
 
 /**
  * Runs the statements of `quorate schema` in a database.
@@ -57,7 +50,7 @@ export class Administration {
   /** Lists the transactions that have prepared branches or heuristic outcomes. */
   async list(): Promise<Listing> {
     const { participants } = this;
-    let listing = await perform(inspectDatabases(participants, CLOCK));
+    let listing = await perform(inspectDatabases(participants, systemTimers));
     for (const { name } of this.directory.databases) {
       if (Object.hasOwn(listing.problems, name)) continue;
       try {
@@ -65,7 +58,7 @@ export class Administration {
         // before `check`, which would create the tables.
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
-        listing = await perform(withLosses(listing, ledger, CLOCK, participants));
+        listing = await perform(withLosses(listing, ledger, systemTimers, participants));
       } catch (error) {
         listing = { ...listing, problems: { ...listing.problems, [name]: messageOf(error) } };
       }
@@ -79,13 +72,13 @@ export class Administration {
    */
   async show(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
-    return perform(inspectAtDecider(this.participants, tx, CLOCK));
+    return perform(inspectAtDecider(this.participants, tx, systemTimers));
   }
 
   /** Aborts a transaction if it is undecided, and ends its branches. @throws Error as {@link show} */
   async resolve(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
-    return perform(resolveAtDatabases(this.participants, tx, CLOCK));
+    return perform(resolveAtDatabases(this.participants, tx, systemTimers));
   }
 
   /**
@@ -94,7 +87,7 @@ export class Administration {
    */
   async acknowledge(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
-    if (await perform(forgetLosses(this.participants, tx, CLOCK))) return this.show(tx);
+    if (await perform(forgetLosses(this.participants, tx, systemTimers))) return this.show(tx);
     throw new Error(`${tx} needs no attention, or a participant does not answer`);
   }
 
@@ -104,9 +97,7 @@ export class Administration {
 
   private async checkOwn(tx: TxId): Promise<void> {
     const { ledger, decider } = parseTxId(tx) ?? {};
-    if (decider === undefined || !isOfLedger(tx, DATABASE_LEDGERS)) {
-      throw new Error(`${tx} is not a transaction that ran without a cluster: pass --endpoints instead`);
-    }
+    if (decider === undefined) throw new Error(`${tx} is not the name of a transaction: quorate tx list shows those`);
     if ((await this.participants.get(decider, ledger)) !== undefined) return;
     throw new Error(`none of these databases decides ${tx}: give the ${decider} of its application`);
   }

@@ -1,22 +1,11 @@
-/** Participants without a database, and a cluster of nodes in this process, for tests. */
+/** A service that takes part in transactions, and a logger, for tests. */
 
-import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import fs from "node:fs";
-import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { Ledger, type Registration, txIdOf } from "@quorate/commit/ledger";
-import type { Node } from "@quorate/host";
 import { HttpPort, json, readJson, type Route, router } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
 import type { Log } from "@quorate/net/log";
-import { startService } from "@quorate/testkit/service";
-import { until } from "@quorate/testkit/wait";
-
-import { transactions } from "./service.ts";
-import type { Keyspace } from "./participants/keyspace.ts";
-import { TransactionServer } from "./server.ts";
 
 /** An account at a service that speaks the HTTP interface of participants. */
 export class Account {
@@ -33,8 +22,6 @@ export class Account {
   fault: "" | "unreachable" | "contrary" = "";
   /** The name of a transaction that this service fails to commit or roll back. */
   stuck = "";
-  /** A hook that runs before the service lists its prepared transactions. */
-  onInDoubt: (() => Promise<void>) | undefined;
   /** Prepared amounts by transaction. */
   readonly prepared: Map<string, number> = new Map();
   /** Committed transactions. */
@@ -66,8 +53,7 @@ export class Account {
     await this.port?.close();
   }
 
-  private async inDoubt(): Promise<object> {
-    await this.onInDoubt?.();
+  private inDoubt(): object {
     return { txs: [...this.prepared.keys()] };
   }
 
@@ -114,69 +100,6 @@ export class Account {
       },
     };
   }
-}
-
-export interface Manager {
-  readonly metrics: Node["metrics"];
-  readonly server: TransactionServer;
-  readonly ledger: Ledger;
-  /** Makes the manager deny operator rights with this reason. `undefined` grants them again. */
-  readonly deny: (reason: string | undefined) => void;
-  /** `host:port` for clients. */
-  readonly endpoint: string;
-  /** Registers a database with a password. Returns the reason if it is refused, and otherwise its warnings. */
-  readonly register: (registration: Omit<Registration, "secret" | "identity">, password: string) => Promise<string>;
-  /** A name for a new transaction. Default timeout: a minute. */
-  readonly newTx: (timeoutMs?: number) => string;
-  /** Records the commit of a transaction with one prepared branch, as its client would. */
-  readonly commit: (tx: string, participant: string) => Promise<void>;
-  /** The file with the password of a registered database. */
-  readonly passwordFile: (name: string) => string;
-  readonly stop: () => Promise<void>;
-}
-
-/** Starts a cluster of one node with a transaction manager. */
-export async function startManager(keyspaces: ReadonlyMap<string, Keyspace> = new Map()): Promise<Manager> {
-  let denial: string | undefined;
-  const { node, ledger, server, dataDir, endpoint, stop } = await startService(transactions, ({ node, group: own }) => {
-    const ledger = new Ledger();
-    // Keep the replica from writing by itself when it is idle, because tests count the log writes that requests wait
-    // for.
-    const replica = { commitMarkMs: 3_600_000 };
-    const group = node.replicate({ ...own, replica, machine: ledger });
-    const times = { recoveryMs: 40, graceMs: 100 };
-    const denialOf = (): string | undefined => denial;
-    const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
-    const http = { handler: router({ routes: () => server.routes }) };
-    return { ledger, server, http, close: () => server.close() };
-  });
-  await until("the ledger has a name", () => ledger.name !== "");
-  return {
-    metrics: node.metrics,
-    server,
-    ledger,
-    deny: (reason) => (denial = reason),
-    endpoint,
-    register: async (registration, password) => {
-      const file = path.join(dataDir, registration.name);
-      fs.writeFileSync(file, password);
-      const result = await server.register({ ...registration, secret: `file:${file}` });
-      return typeof result === "string" ? result : result.warnings.join("\n");
-    },
-    newTx: (timeoutMs = 60_000) => {
-      const name = { ledger: ledger.name, deadlineMs: Date.now() + timeoutMs };
-      return txIdOf(name, Math.random().toString(36).slice(2));
-    },
-    commit: async (tx, participant) => {
-      const body = JSON.stringify({ tx, participants: [participant], keyspaces: {} });
-      const headers = { "Content-Type": "application/json" };
-      const url = `http://${endpoint}/transactions/commit`;
-      const answer = await fetch(url, { method: "POST", headers, body });
-      assert.deepEqual(await answer.json(), { outcome: "committed" });
-    },
-    passwordFile: (name) => path.join(dataDir, name),
-    stop,
-  };
 }
 
 /** Returns a logger that collects the fields of its lines in `lines`. */

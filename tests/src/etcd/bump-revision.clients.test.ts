@@ -17,8 +17,6 @@ import { Etcd3 } from "etcd3";
 /** The amount by which the revision is bumped. It deliberately exceeds 32 bits. */
 const AMOUNT = 5_000_000_000;
 const BUMP = ["--bump-revision", String(AMOUNT)];
-/** The port of the first transaction key space, as an offset from the node's first port. */
-const KEY_SPACE = 12;
 const COMPACTED = /required revision has been compacted/;
 
 /** Runs a command that must succeed, and returns what it printed. */
@@ -61,34 +59,30 @@ async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
 }
 
 test("after a restore with --bump-revision, resumed watches get an error", (t) =>
-  withCluster({ services: "etcd,transactions", flags: ["--keyspaces", "stock"] }, async (cluster) => {
-    const spacesAt = (name: NodeName): readonly Etcdctl[] =>
-      [cluster.etcd(name), `${cluster.host}:${cluster.base(name) + KEY_SPACE}`].map(
-        (endpoint) => new Etcdctl(endpoint),
-      );
-    const spaces = spacesAt("n1");
-    for (const space of spaces) await space.do(["put", "key", "kept"]);
+  withCluster({ services: "etcd" }, async (cluster) => {
+    const first = new Etcdctl(cluster.etcd("n1"));
+    await first.do(["put", "key", "kept"]);
     const file = path.join(cluster.directory, "backup");
     await operate("backup", file, ...cluster.endpointsFor("backup"));
     const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
     try {
       const failed = once(await client.watch().key("key").create(), "error");
-      const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
+      const watch = await watchLostWrite(t, first);
 
       await cluster.killAll();
       for (const name of NAMES) {
         const printed = await restore(cluster, name, file, BUMP);
-        assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
+        assert.match(printed, /revision of etcd is raised by 5000000000/);
       }
       await cluster.start(...NAMES);
-      for (const watch of watches) await assertCompacted(watch);
+      await assertCompacted(watch);
       assert.match(String(await within("npm etcd3 reports an error", failed)), /Watcher canceled/);
     } finally {
       client.close();
     }
-    for (const space of NAMES.flatMap(spacesAt)) await assertKept(space, 2 + AMOUNT);
+    for (const name of NAMES) await assertKept(new Etcdctl(cluster.etcd(name)), 2 + AMOUNT);
 
-    await spaces[0]!.do(["put", "key", "new"]);
+    await first.do(["put", "key", "new"]);
     const hashes = new Set<string>();
     for (const name of NAMES) {
       const etcdctl = new Etcdctl(cluster.etcd(name));

@@ -53,8 +53,7 @@ for (const isSecured of [false, true]) {
     t.after(() => fs.rmSync(directory, { recursive: true }));
     const keyFile = path.join(directory, "gossip.key");
     fs.writeFileSync(keyFile, KEY.toString("base64"), { mode: 0o600 });
-    const secrets = isSecured ? ["--gossip-key-file", keyFile] : [];
-    const flags = ["--keyspaces", "orders", ...secrets];
+    const flags = isSecured ? ["--gossip-key-file", keyFile] : [];
     await withCluster({ tls: isSecured, services: "all", flags }, (cluster) => fuzz(t, cluster));
   });
 }
@@ -160,14 +159,13 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
       ({ name: label, host, port: cluster.base(name) + port, protocol: "tcp" }) as const;
     return [
       { ...at(0, "http"), tls: client, session: oneOf(httpSessions()) },
-      { ...at(0, "locks and transactions"), tls: client, session: oneOf(services) },
+      { ...at(0, "locks"), tls: client, session: oneOf(services) },
       { ...at(0, "documents"), tls: client, session: oneOf(documentSessions()) },
       { ...at(1, "peers"), tls: security && identity(from), session: (random) => member.session(random, from, name) },
       { ...at(2, "etcd"), tls: client, session: oneOf(etcd) },
       { ...at(3, "zookeeper"), session: oneOf(zookeeperSessions()) },
       { ...at(7, "ethereum"), tls: client, session: oneOf(ethereum) },
       { ...at(9, "dns"), protocol: "udp", session: oneOf(nameQueries()) },
-      { ...at(12, "a key space"), tls: client, session: oneOf(etcd) },
       { ...at(5, "gossip over TCP"), session: seal(oneOf(gossipStreams()), (plain) => sealed(plain, keyring!)) },
       {
         ...at(5, "gossip over UDP"),

@@ -12,7 +12,6 @@ import type { Session } from "./bytes.ts";
 const ODD = [null, -1, 2 ** 53, 1e308, "", "0x", "0x" + "f".repeat(64), "\0", [], {}, [[[]]], true];
 
 const SESSION = "0".repeat(32);
-const KEY = Buffer.from("~fuzz").toString("base64");
 
 /** Calls of the lock service, by their names. */
 const LOCK_CALLS = {
@@ -24,24 +23,6 @@ const LOCK_CALLS = {
   get: { path: "/fuzz" },
   list: { path: "/" },
   check: { sequencer: "/fuzz:1:1:exclusive" },
-};
-
-const TRANSACTION_CALLS = {
-  commit: {
-    tx: "fuzz-1",
-    participants: [],
-    keyspaces: { etcd: { reads: [], writes: [{ key: "~fuzz", value: KEY }] } },
-  },
-  abort: { tx: "fuzz-2" },
-  committed: { key: "fuzz" },
-  read: { keyspace: "etcd", key: "~fuzz", isPrefix: true },
-  "branch/prepare": {
-    keyspace: "etcd",
-    tx: "q.fuzz.1.1",
-    work: { reads: [{ key: "~fuzz/a", revision: 1 }], writes: [{ key: "~fuzz/b", value: KEY }] },
-  },
-  "branch/settle": { keyspace: "etcd", tx: "q.fuzz.1.1", outcome: "aborted" },
-  "branch/in-doubt": { keyspace: "etcd", ledger: "fuzz" },
 };
 
 const ACCOUNT = `0x${"1".repeat(40)}`;
@@ -62,13 +43,11 @@ const ETHEREUM_CALLS: readonly (readonly [method: string, ...params: unknown[]])
   ["debug_traceTransaction", `0x${"2".repeat(64)}`, {}],
 ];
 
-/** Sessions for a node's HTTP port: calls of the lock service (also over WebSocket) and of the transaction service. */
+/** Sessions for a node's HTTP port: calls of the lock service (also over WebSocket). */
 export function serviceSessions(): readonly Session[] {
-  const calls = [
-    ...Object.entries(LOCK_CALLS).map(([name, body]) => [`/chubby/${name}`, body] as const),
-    ...Object.entries(TRANSACTION_CALLS).map(([name, body]) => [`/transactions/${name}`, body] as const),
-  ];
-  const posts = calls.flatMap(([path, body]) => variations(body).map((each) => [post(path, each)]));
+  const posts = Object.entries(LOCK_CALLS).flatMap(([name, body]) =>
+    variations(body).map((each) => [post(`/chubby/${name}`, each)]),
+  );
   const frames = Object.entries(LOCK_CALLS).flatMap(([name, body]) => {
     return variations([1, name, body]).map((each) => {
       return [upgrade("/chubby"), frame("text", Buffer.from(JSON.stringify(each)))];

@@ -151,7 +151,7 @@ test("two members that differ show it and serve no client, until an operator cho
     assert.ok((await call(cluster, "n2", "kv/range", GET)).includes(PUT.value));
   }));
 
-const GROUPS = ["zookeeper", "chubby", "transactions", "documents"];
+const GROUPS = ["zookeeper", "chubby", "documents"];
 
 test("no service shows a discarded state to its clients", (t) =>
   withCluster({ names: ["n1", "n2"], services: GROUPS.join() }, async (cluster) => {
@@ -179,7 +179,6 @@ test("no service shows a discarded state to its clients", (t) =>
     await left;
     await until("the editor is sent away", () => received.includes("has discarded"));
     await assert.rejects(resolver.resolve4("web.example"), { code: "ESERVFAIL" });
-    assert.match(await page(cluster, "n2", "/transactions"), /has discarded the state/);
 
     const back = once(client, "connected");
     cluster.process("n1").resume();

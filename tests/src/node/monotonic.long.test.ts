@@ -147,7 +147,7 @@ function readOnlySession(t: TestContext, cluster: Cluster): Promise<RawClient> {
 }
 
 test("the other services of a member that restarts alone show nothing either, except in ZooKeeper's read-only mode", (t) => {
-  const services = "zookeeper,chubby,transactions,documents";
+  const services = "zookeeper,chubby,documents";
   const flags = ["--zookeeper-local-sessions", "on", "--zookeeper-tick-ms", "500"];
   return withCluster({ services, flags }, async (cluster) => {
     const http = cluster.http("n1");
@@ -162,9 +162,7 @@ test("the other services of a member that restarts alone show nothing either, ex
     const reader = await readOnlySession(t, cluster);
     assert.ok(reader.isReadOnly);
     assert.equal((await reader.request(EXISTS, read("exists", "/kept").record)).code, 0);
-    const answers = await Promise.all([get(`${http}/transactions`), tryPost(`${http}/views/chubby/locks`, {})]);
-    assert.match(answers[0], NOT_CAUGHT_UP);
-    assert.match(answers[1], /^503/);
+    assert.match(await tryPost(`${http}/views/chubby/locks`, {}), /^503/);
     // No group may report statistics yet. That includes the documents service, which runs in its own thread.
     for (const { stats } of (await cluster.status("n1")).groups) assert.deepEqual(stats, {});
     const file = path.join(cluster.directory, "backup");
@@ -174,6 +172,5 @@ test("the other services of a member that restarts alone show nothing either, ex
     await cluster.start("n2", "n3");
     await cluster.serving("n1");
     assert.equal(await queryDns(cluster), "ENOTFOUND");
-    assert.match(await get(`${http}/transactions`), /^200/);
   });
 });

@@ -3,14 +3,13 @@ import { test } from "node:test";
 
 import { withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
-import { Transactions } from "@quorate/transactions/client";
 
 import { create } from "../../../services/zookeeper/dist/client/requests.js";
 import { connect } from "../etcd/client.ts";
 import { post, zookeeperAt } from "./requests.ts";
 
 /** The election timeout is so long that no election begins while the node is cut off. */
-const OPTIONS = { services: "etcd,zookeeper,chubby,transactions", flags: ["--election-ms", "10000"], proxied: true };
+const OPTIONS = { services: "etcd,zookeeper,chubby", flags: ["--election-ms", "10000"], proxied: true };
 
 test("after SIGTERM a node answers the calls that it has accepted, and ends those that wait for a lock", (t) =>
   withCluster(OPTIONS, async (cluster) => {
@@ -23,11 +22,8 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
     });
     const [http, json] = [cluster.http(name), `${cluster.etcd(name)}/v3`];
     const etcd = connect(cluster.etcd(name));
-    const transactions = new Transactions({ endpoints: [http], retry: true });
     t.after(() => etcd.close());
-    t.after(() => transactions.close());
     const zookeeper = await zookeeperAt(t, cluster, name);
-    await transactions.run((tx) => tx.keyspace("etcd").put("first", "1"));
     const lock = { name: btoa("lock") };
     await post(`${json}/lock/lock`, lock);
     const waiting = assert.rejects(post(`${json}/lock/lock`, lock), /server stopped/);
@@ -41,7 +37,6 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
       post(`${http}/chubby/begin`, {}),
       post(`${json}/kv/put`, { key: btoa("json") }),
       etcd.put("grpc").value("1").exec(),
-      transactions.run((tx) => tx.keyspace("etcd").put("second", "1")),
     ]);
     await until("the calls are accepted", async () => (await groupAt(name, 0)).stats["pending"] === 2);
     const ended = cluster.process(name).terminate();

@@ -10,16 +10,15 @@ import type { Flags } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 import { until } from "@quorate/testkit/wait";
 
-const USUAL: Flags = { "--services": "etcd,transactions,ethereum", "--keyspaces": "a,b" };
+const USUAL: Flags = { "--services": "etcd,ethereum" };
 
 const SLIPS: readonly (readonly [Flags, RegExp])[] = [
   [{ "--chain-id": "5" }, /--chain-id is 31337 on n[12], but 5 on n3/],
   [{ "--hardfork": "prague" }, /--hardfork is osaka on n[12], but prague on n3/],
-  [{ "--keyspaces": "b,a" }, /name 1 of --keyspaces is a on n[12], but b on n3/],
   [{ "--consensus": "etcd=paxos" }, /--consensus for etcd is raft on n[12], but paxos on n3/],
 ];
 
-test("a founder with another chain, order of key spaces or engine stops and names the setting", () =>
+test("a founder with another chain or engine stops and names the setting", () =>
   withServers(new Cluster({ engine: "raft" }), async (cluster) => {
     for (const name of cluster.others("n3")) await cluster.launch(name, USUAL).serves("http");
     for (const [slip, line] of SLIPS) {

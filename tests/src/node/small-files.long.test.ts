@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { withCluster } from "@quorate/testkit/cluster";
 
 import { works } from "../etcd/checks.ts";
@@ -35,32 +36,40 @@ const FILES = [
   "kept-settings.json.copy",
 ];
 
-test("a node mends each of its small files, and keeps its log", (t) =>
-  withCluster({ names: ["n1"], services: "etcd,transactions", flags: ["--keyspaces", "a"] }, async (cluster) => {
-    await works(cluster, "n1");
-    const dataDir = cluster.dataDir("n2");
-    const restart = async (): Promise<void> => {
-      cluster.launchAdded("n2");
-      await cluster.takesPart("n2", "voters");
-      await cluster.kill("n2");
-    };
-    await change(cluster.http("n1"), "add", "n2", "--address", cluster.peer("n2"));
-    await restart();
-    const files = () => fs.readdirSync(dataDir).filter((name) => !/^(lock\..*|.*\.tmp|wal|values|dropped)$/.test(name));
-    assert.deepEqual(files().toSorted(), FILES);
-    for (const name of FILES) {
-      for (const [how, damaged] of Object.entries(DAMAGES)) {
-        await t.test(`${name} ${how}`, async () => {
-          const file = path.join(dataDir, name);
-          const intact = fs.readFileSync(file);
-          fs.writeFileSync(file, damaged(intact));
-          await restart();
-          assert.deepEqual(files().toSorted(), FILES, "nothing is set aside");
-          // The page changes at each start.
-          if (!name.startsWith("admission")) assert.equal(fs.readFileSync(file, "utf8"), intact.toString());
-        });
+test("a node mends each of its small files, and keeps its log", (t) => {
+  // A node has the file kept-settings.json only if a flag restricts its clients.
+  const tokens = path.join(temporaryDirectory(t), "tokens");
+  fs.writeFileSync(tokens, `app ${"t".repeat(32)}\n`);
+  return withCluster(
+    { names: ["n1"], services: "etcd,chubby", flags: ["--chubby-tokens-file", tokens] },
+    async (cluster) => {
+      await works(cluster, "n1");
+      const dataDir = cluster.dataDir("n2");
+      const restart = async (): Promise<void> => {
+        cluster.launchAdded("n2", undefined, ["--chubby-tokens-file", tokens]);
+        await cluster.takesPart("n2", "voters");
+        await cluster.kill("n2");
+      };
+      await change(cluster.http("n1"), "add", "n2", "--address", cluster.peer("n2"));
+      await restart();
+      const files = () =>
+        fs.readdirSync(dataDir).filter((name) => !/^(lock\..*|.*\.tmp|wal|values|dropped)$/.test(name));
+      assert.deepEqual(files().toSorted(), FILES);
+      for (const name of FILES) {
+        for (const [how, damaged] of Object.entries(DAMAGES)) {
+          await t.test(`${name} ${how}`, async () => {
+            const file = path.join(dataDir, name);
+            const intact = fs.readFileSync(file);
+            fs.writeFileSync(file, damaged(intact));
+            await restart();
+            assert.deepEqual(files().toSorted(), FILES, "nothing is set aside");
+            // The page changes at each start.
+            if (!name.startsWith("admission")) assert.equal(fs.readFileSync(file, "utf8"), intact.toString());
+          });
+        }
       }
-    }
-    cluster.launchAdded("n2");
-    await works(cluster, "n2");
-  }));
+      cluster.launchAdded("n2", undefined, ["--chubby-tokens-file", tokens]);
+      await works(cluster, "n2");
+    },
+  );
+});

@@ -9,7 +9,6 @@ import { type Cluster, type ClusterOptions, type NodeName, withCluster } from "@
 import { mountFreezable, moveToDisk } from "./disk.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
-import { Transactions } from "@quorate/transactions/client";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 import { post, zookeeperAt } from "./requests.ts";
 
@@ -66,10 +65,8 @@ test("a voter with a disk that hangs is not part of a quorum, and both health ch
   }));
 
 test("a follower with a disk that hangs behaves like one without a leader, and serves again afterwards", (t) =>
-  withFreezable(t, { services: "etcd,zookeeper,transactions" }, async (cluster, victim, disk) => {
+  withFreezable(t, { services: "etcd,zookeeper" }, async (cluster, victim, disk) => {
     const other = cluster.others(victim)[0]!;
-    const transactions = new Transactions({ endpoints: [cluster.http(other)], retry: true });
-    t.after(() => transactions.close());
     const [etcd, key] = [`${cluster.etcd(victim)}/v3`, btoa("a")];
     const body = JSON.stringify({ create_request: { key } });
     const watch = await fetch(`http://${etcd}/watch`, {
@@ -80,24 +77,17 @@ test("a follower with a disk that hangs behaves like one without a leader, and s
     let events = "";
     void watch.text().then((text) => (events = text), String);
     const session = await zookeeperAt(t, cluster, victim);
-    const committed = () => post(`${cluster.http(victim)}/transactions/committed`, { key: "a" });
 
     disk.freeze();
     await zookeeperAt(t, cluster, other);
-    await transactions.run((tx) => tx.keyspace("etcd").put("b", "1"), { key: "a" });
+    await post(`${cluster.etcd(other)}/v3/kv/put`, { key: btoa("b") });
     await until("the watch and the connection end", () => events !== "" && session.isClosed);
     assert.match(events, /no leader/);
     await assert.rejects(post(`${etcd}/kv/range`, { key }), /request timed out/);
     await post(`${etcd}/kv/range`, { key, serializable: true });
     await assert.rejects(RawClient.connect(t, cluster.base(victim) + 3, { host: cluster.host }));
-    await until("transactions are refused", () =>
-      committed().then(
-        () => false,
-        (error) => /the disk/.test(String(error)),
-      ),
-    );
 
     disk.thaw();
     await cluster.serving(victim);
-    await Promise.all([works(cluster, victim), zookeeperAt(t, cluster, victim), committed()]);
+    await Promise.all([works(cluster, victim), zookeeperAt(t, cluster, victim)]);
   }));

@@ -1,13 +1,12 @@
 /**
  * Checks that the services other than etcd can use data from an earlier release. `tests/data/make-services.sh` wrote
- * that data.
+ * that data. It may also hold the groups of the transaction service that earlier builds had, which the nodes ignore.
  */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
-import { Transactions } from "@quorate/transactions/client";
 import zookeeper from "node-zookeeper-client";
 import { createPublicClient, http } from "viem";
 
@@ -55,20 +54,6 @@ async function checkLockService(endpoints: readonly string[]): Promise<void> {
   }
 }
 
-async function checkKeySpaces(endpoints: readonly string[]): Promise<void> {
-  const transactions = new Transactions({ endpoints, retry: true });
-  try {
-    await transactions.run(async (tx) => {
-      for (const keys of [tx.keyspace("left"), tx.keyspace("right")]) {
-        for (const each of WRITTEN) assert.equal(String(await keys.get(each)), each);
-        await keys.put("upgraded", "yes");
-      }
-    });
-  } finally {
-    await transactions.close();
-  }
-}
-
 async function checkDocument(cluster: Cluster, name: NodeName): Promise<void> {
   const flags = ["--text", "text", "--endpoints", cluster.http(name)];
   const { stdout, stderr } = await quorate("documents", "export", "notes", ...flags);
@@ -87,14 +72,9 @@ async function checkChain(cluster: Cluster, name: NodeName): Promise<void> {
 }
 
 test("the services start with the checkpoints and logs of an earlier release, and keep their data", () => {
-  const options = {
-    services: "etcd,zookeeper,chubby,transactions,documents,ethereum",
-    flags: ["--keyspaces", "left,right"],
-    prepare: unpack("earlier-services"),
-  };
+  const options = { services: "etcd,zookeeper,chubby,documents,ethereum", prepare: unpack("earlier-services") };
   return withCluster(options, async (cluster) => {
     const endpoints = NAMES.map((name) => cluster.http(name));
-    await checkKeySpaces(endpoints);
     for (const name of NAMES) {
       await checkZooKeeper(cluster, name);
       await checkDocument(cluster, name);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
@@ -13,10 +13,12 @@ import { Program } from "@quorate/testkit/programs";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
+import { addressOf } from "../transactions/sql.ts";
 import { exampleOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
 
 const EXAMPLES = path.join(ROOT, "examples");
+const HAS_DATABASES = PostgresServer.isInstalled && MariaDbServer.isInstalled;
 const installed = new InstalledPackage();
 before(() => installed.install());
 after(() => installed.remove());
@@ -27,6 +29,8 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const text = fs.readFileSync(path.join(EXAMPLES, file), "utf8");
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
       assert.ok(index.includes(`](${file})`), "the README lists it");
+      const needsDatabases = text.includes("ORDERS_URL");
+      if (needsDatabases && !HAS_DATABASES) return t.skip("needs PostgreSQL and MariaDB");
       const { packages, command, output } = instructionsIn(text);
       const folder = temporaryDirectory(t);
       fs.writeFileSync(path.join(folder, file), text);
@@ -35,7 +39,7 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const program = new Program(
         "sh",
         ["-c", `exec ${command}`],
-        { NODE_OPTIONS: TYPESCRIPT_OPTIONS },
+        { NODE_OPTIONS: TYPESCRIPT_OPTIONS, ...(needsDatabases && (await startDatabases(t))) },
         { cwd: folder },
       );
       atEnd(t, () => program.kill());
@@ -46,12 +50,9 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
 });
 
 test("the whole program of the guide to transactions works in an empty folder", async (t) => {
-  if (!PostgresServer.isInstalled || !MariaDbServer.isInstalled) return t.skip("needs PostgreSQL and MariaDB");
-  const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
-  atEnd(t, () => Promise.all([postgres.remove(), mariadb.remove()]));
-  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start()]);
-  const [ORDERS_URL, STOCK_URL] = [postgres, mariadb].map(({ url, password }) => url.replace("@", `:${password}@`));
-  const [orders, stock] = [new pg.Pool({ connectionString: ORDERS_URL }), mysql.createPool(STOCK_URL!)];
+  if (!HAS_DATABASES) return t.skip("needs PostgreSQL and MariaDB");
+  const { ORDERS_URL, STOCK_URL } = await startDatabases(t);
+  const [orders, stock] = [new pg.Pool({ connectionString: ORDERS_URL }), mysql.createPool(STOCK_URL)];
   atEnd(t, () => Promise.all([orders.end(), stock.end()]));
   const guide = "docs/guides/transactions.md";
   const page = fs.readFileSync(path.join(ROOT, guide), "utf8");
@@ -91,6 +92,14 @@ test("the whole program of the guide to transactions works in an empty folder", 
   const [[counts], { rows }] = [await stock.query("SELECT count FROM stock"), await orders.query("TABLE orders")];
   assert.deepEqual([counts, rows], [[{ count: 0 }], [{ item: "lamp" }]]);
 });
+
+/** Starts a PostgreSQL and a MariaDB with default settings, and resolves to their addresses. */
+async function startDatabases(t: TestContext): Promise<{ ORDERS_URL: string; STOCK_URL: string }> {
+  const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
+  atEnd(t, () => Promise.all([postgres.remove(), mariadb.remove()]));
+  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start()]);
+  return { ORDERS_URL: addressOf(postgres), STOCK_URL: addressOf(mariadb) };
+}
 
 function instructionsIn(text: string): { packages: string[]; command: string; output: string } {
   const [, install, command] = /^\/\/ {5}npm install (.+)\n\/\/ {5}(.+)$/m.exec(text) ?? [];

@@ -5,9 +5,13 @@ import { createRequire } from "node:module";
 import { after, before, beforeEach, test } from "node:test";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
-import { Transactions } from "@quorate/transactions/client";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import pg from "pg";
 import { connect, type Quorate } from "quorate";
 import { Cluster } from "quorate/testing";
+import { fromPg, Transactions } from "quorate/transactions";
+
+import { addressOf } from "../transactions/sql.ts";
 
 interface Span {
   readonly name: string;
@@ -43,8 +47,7 @@ let cluster: Cluster;
 let q: Quorate;
 
 before(async () => {
-  const flags = { keyspaces: "left,right" };
-  cluster = await Cluster.start({ nodes: 1, services: ["etcd", "transactions"], flags });
+  cluster = await Cluster.start({ nodes: 1 });
   q = connect(cluster.endpoints);
   // The client already works when the application sets up tracing.
   await q.put("early", "1");
@@ -162,12 +165,20 @@ test("an error is recorded, and reaches the caller unchanged", async () => {
 });
 
 test("a transaction is a span with its phases and its outcome", async (t) => {
-  const transactions = new Transactions({ endpoints: [cluster.address("n1", "http")], retry: true });
-  t.after(() => transactions.close());
+  const postgres = new PostgresServer();
+  await postgres.start();
+  const url = addressOf(postgres);
+  const pool = new pg.Pool({ connectionString: url });
+  const transactions = new Transactions({ participants: { shop: { url, orm: fromPg(pool) } } });
+  t.after(async () => {
+    await transactions.close();
+    await pool.end();
+    await postgres.remove();
+  });
   await transactions.run(
     async (tx) => {
       await own();
-      for (const name of ["left", "right"]) await tx.keyspace(name).put("secret-key", "secret-value");
+      await tx.shop.query("SELECT 'secret-value'");
     },
     { key: "secret" },
   );

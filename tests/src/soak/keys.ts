@@ -1,4 +1,4 @@
-/** Workloads on etcd, ZooKeeper, Chubby and transactions. */
+/** Workloads on etcd, ZooKeeper and Chubby. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -8,13 +8,11 @@ import { connect, QuorateError } from "quorate";
 import { Chubby } from "quorate/chubby";
 
 import { type Cluster, NAMES } from "@quorate/testkit/cluster";
-import { Transactions } from "@quorate/transactions/client";
 import { agree } from "../etcd/checks.ts";
 import { connect as connectTo } from "../etcd/client.ts";
 import { Load } from "../etcd/load.ts";
-import { ListAppend } from "../transactions/list-append.ts";
 import { ZooKeeperHistory } from "../zookeeper/history.ts";
-import { Clients, KEYSPACES, patiently, type Round, THINK_MS, type Workload } from "./workload.ts";
+import { Clients, patiently, type Round, THINK_MS, type Workload } from "./workload.ts";
 
 const LEASE_S = 2;
 
@@ -73,22 +71,6 @@ export async function znodes(round: Round): Promise<Workload> {
   const history = new ZooKeeperHistory(round, servers, { suffix: name, thinkMs: THINK_MS });
   await patiently("ZooKeeper creates nodes", () => history.start());
   return { progress: () => history.acknowledged, stop: async () => void (await history.check()) };
-}
-
-/** Transactions across key spaces are strictly serializable, and their reported outcomes are true. */
-export function transactions({ cluster, name, after }: Round): Workload {
-  const client = new Transactions({ endpoints: NAMES.map((each) => cluster.http(each)), retry: true });
-  after(() => client.close());
-  const lists = new ListAppend(client, ["etcd", ...KEYSPACES], `${name}/list/`);
-  const clients = new Clients([() => lists.run(), () => lists.run()]);
-  return {
-    progress: () => lists.history.length,
-    async stop() {
-      await clients.stop();
-      save(cluster, "transactions", lists.history);
-      lists.judge();
-    },
-  };
 }
 
 /** A watch delivers each change once and in order. A write that is reported as never executed has no effect. */

@@ -22,18 +22,9 @@ import { DISK_FAULTS } from "./disk-faults.ts";
 import { documents } from "./documents.ts";
 import { PROCESS_FAULTS } from "./faults.ts";
 import { HOST_FAULTS } from "./host-faults.ts";
-import { leases, locks, registers, revisions, transactions, watches, znodes } from "./keys.ts";
+import { leases, locks, registers, revisions, watches, znodes } from "./keys.ts";
 import { growFromOneNode, OPERATIONS } from "./operations.ts";
-import {
-  type Fault,
-  KEYSPACES,
-  PATIENCE_MS,
-  patiently,
-  type Round,
-  type Stage,
-  TXN_OPS,
-  type Workload,
-} from "./workload.ts";
+import { type Fault, PATIENCE_MS, patiently, type Round, type Stage, TXN_OPS, type Workload } from "./workload.ts";
 
 export interface SoakOptions {
   /**
@@ -72,7 +63,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   ...OPERATIONS,
 };
 
-const FLAGS = ["--keyspaces", KEYSPACES.join(","), "--rejoin"];
+const FLAGS = ["--rejoin"];
 const DISK_BYTES = 4 * 2 ** 30;
 
 /**
@@ -201,7 +192,6 @@ class Soak {
       "etcd-locks": locks("etcd"),
       "zookeeper-locks": locks("zookeeper"),
       "chubby-locks": locks("chubby"),
-      transactions,
       documents,
       blocks: () => payments(this.chain),
     });

@@ -52,7 +52,6 @@ export interface Stage extends Round {
 /** Causes a fault, and resolves when it has ended. The cluster may still have to recover from it. */
 export type Fault = (stage: Stage) => Promise<void>;
 
-export const KEYSPACES = ["left", "right"] as const;
 /** The number of operations in the largest etcd transaction that the soak sends. */
 export const TXN_OPS = 1000;
 

@@ -21,7 +21,7 @@ const BURST = 20;
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
 
-test("without a cluster, a bank with two ORMs keeps its sum while its copies and databases are killed", async (t) => {
+test("a bank with two ORMs keeps its sum while its copies and databases are killed", async (t) => {
   const bank = new OrmBank();
   t.after(() => bank.close());
   await bank.open();

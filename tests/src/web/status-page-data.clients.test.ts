@@ -2,25 +2,19 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { once } from "node:events";
-import http from "node:http";
-import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 
-import { defaultTokenFile, readOperatorToken } from "@quorate/http";
-import { post } from "@quorate/testkit/access";
 import { Cluster, NAMES } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
-import { until } from "@quorate/testkit/wait";
 import { ClientConnection, create } from "@quorate/zookeeper/client";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 import { connect } from "quorate";
 import { Chubby } from "quorate/chubby";
 
-const cluster = new Cluster({ services: "etcd,zookeeper,chubby,transactions,ethereum" });
+const cluster = new Cluster({ services: "etcd,zookeeper,chubby,ethereum" });
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
 const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
 const problems: string[] = [];
@@ -179,38 +173,6 @@ test("locks have their holders and waiters by name, and the charts have axes", a
   // The lock file still contains the previous holder's name, which the page must not show for the new holder.
   await using _ = await lockFile(1);
   await page.getByText(/invoices held by session \d+$/).waitFor();
-});
-
-test("an operator sees the transactions in doubt", async (t) => {
-  const { ledger } = await until(async () => {
-    const view = (await (await fetch(`http://${cluster.http("n1")}/transactions`)).json()) as { ledger: string };
-    return view.ledger !== "" && view;
-  });
-  const txOf = (name: string): string => `q.${name}.${(Date.now() + 240_000).toString(36)}.1`;
-  const [tx, foreign] = [txOf(ledger), txOf("other")];
-  const stock = http.createServer(({ url }, response) => {
-    response.end(JSON.stringify({ identity: "stock", txs: url === "/in-doubt" ? [tx] : [] }));
-  });
-  await once(stock.listen(0, "127.0.0.1"), "listening");
-  t.after(() => stock.close().closeAllConnections());
-  const token = readOperatorToken(defaultTokenFile());
-  const call = async (name: string, body: object): Promise<void> => {
-    const response = await post(`${cluster.http("n1")}/transactions/${name}`, body, {
-      "quorate-operator-token": token,
-    });
-    assert.ok(response.ok, await response.text());
-  };
-  const url = `http://127.0.0.1:${(stock.address() as AddressInfo).port}`;
-  await call("register", { name: "stock", type: "http", url, secret: "" });
-  const work = { reads: [], writes: [{ key: "balance", value: "" }] };
-  await call("branch/prepare", { keyspace: "etcd", tx: foreign, work });
-  await link("Transactions").click();
-  await page.getByLabel("Operator token").fill(token);
-  await page.keyboard.press("Enter");
-  await page.locator("tr", { hasText: tx }).getByText("stock prepared").waitFor();
-  await page.getByText(foreign).waitFor();
-  await checkLooks("transactions");
-  await call("branch/settle", { keyspace: "etcd", tx: foreign, outcome: "aborted" });
 });
 
 test("watches show the writes at other nodes, also after a node is killed", async () => {

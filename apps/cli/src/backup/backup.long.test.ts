@@ -8,7 +8,6 @@ import { fileURLToPath } from "node:url";
 import { connect } from "@quorate/client";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
-import { Transactions } from "@quorate/transactions/client";
 
 import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
@@ -112,25 +111,16 @@ test("a backup and a recovery keep the writes of each replicated service, also t
     const line = await node.line((each) => each.startsWith("n1 serves"));
     const http = addressIn(line, "http");
     await until(async () => (await fetch(`http://${http}/health`)).ok);
-    const stores = [
-      addressIn(line, "etcd"),
-      addressIn(line, "keyspace-orders"),
-      `zookeeper://${addressIn(line, "zookeeper")}`,
-    ];
-    const transactions = new Transactions({ endpoints: [http] });
-    t.after(() => transactions.close());
-    return { node, http, stores, transactions, at: ["--endpoints", http] };
+    const stores = [addressIn(line, "etcd"), `zookeeper://${addressIn(line, "zookeeper")}`];
+    return { node, http, stores, at: ["--endpoints", http] };
   };
   const valueOf = (index: number): string => `in store ${index}`.repeat(100);
-  const old = await serve("old", "--services", "all", "--keyspaces", "orders");
+  const old = await serve("old", "--services", "all");
   for (const [index, address] of old.stores.entries()) {
     await using q = connect(address);
     await q.put("saved", valueOf(index));
   }
   await ask("file", "set", "/saved", valueOf(3), ...old.at);
-  const order = ({ transactions }: typeof old) =>
-    transactions.commit((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
-  const { tx } = await order(old);
   const notes = ["notes", "--text", "text"];
   await run(["documents", "import", ...notes, ...old.at], { input: "saved" });
   await ask("documents", "keep", "notes", "first", ...old.at);
@@ -143,7 +133,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
       .map(({ name }) => name)
       .toSorted()
       .join(" "),
-    "chubby documents etcd keyspace-orders transactions zookeeper",
+    "chubby documents etcd zookeeper",
   );
   await ask("restore", file, "--data-dir", path.join(directory, "new"), "--name", "n1", "--force");
 
@@ -154,7 +144,6 @@ test("a backup and a recovery keep the writes of each replicated service, also t
       assert.equal(await q.get("saved"), valueOf(index));
     }
     assert.equal((await ask("file", "get", "/saved", ...restored.at)).stdout, valueOf(3));
-    assert.equal((await order(restored)).tx, tx, "the ledger has the idempotency key");
     assert.match((await ask("documents", "export", ...notes, ...restored.at)).stdout, /^saved/);
     await until("the values are in files", async () => {
       const metrics = await (await fetch(`http://${restored.http}/metrics`)).text();

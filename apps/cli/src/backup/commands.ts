@@ -124,7 +124,7 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
-    ...aboutRevisions(restored.keySpaces, bumpRevision, "restore every member again, into an empty directory,"),
+    ...aboutRevisions(restored.hasRevision, bumpRevision, "restore every member again, into an empty directory,"),
     `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
     ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
@@ -198,7 +198,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
           : [
               ...survey(remains),
               ...remains.services.flatMap(omissionsOf),
-              ...aboutRevisions(remains.keySpaces, bumpRevision, remedy),
+              ...aboutRevisions(remains.hasRevision, bumpRevision, remedy),
             ];
       terminal.write(`${lines.join("\n")}\n`);
       if (remains !== undefined) await checkRecovery(remains, flags);
@@ -299,16 +299,15 @@ function aboutInterruption(bumpRevision: number): readonly string[] {
 }
 
 /**
- * Returns a message about `--bump-revision`. If the flag was given, the message describes its effect on the key spaces.
+ * Returns a message about `--bump-revision`. If the flag was given, the message describes its effect.
  * Otherwise it explains when the flag is needed.
  */
-function aboutRevisions(keySpaces: readonly string[], amount: number, remedy: string): readonly string[] {
-  if (keySpaces.length === 0) return [];
-  const names = keySpaces.join(", ");
+function aboutRevisions(hasRevision: boolean, amount: number, remedy: string): readonly string[] {
+  if (!hasRevision) return [];
   return [
     amount > 0
-      ? `The revision of ${names} is raised by ${amount}, and the history is compacted: clients that resume a watch get an error, and must read the keys again.`
-      : `The revision of ${names} continues from this data. Clients that have seen later revisions (Kubernetes, watches, fencing tokens) miss changes without an error: restart them, or ${remedy} with --bump-revision 1000000000.`,
+      ? `The revision of etcd is raised by ${amount}, and the history is compacted: clients that resume a watch get an error, and must read the keys again.`
+      : `The revision of etcd continues from this data. Clients that have seen later revisions (Kubernetes, watches, fencing tokens) miss changes without an error: restart them, or ${remedy} with --bump-revision 1000000000.`,
   ];
 }
 

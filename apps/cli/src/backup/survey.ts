@@ -29,9 +29,6 @@ export function survey({ formerName, others, services, left }: Remains): readonl
         : "It had no other members, so no later write was acknowledged."
       : `May be missing: every later write, also acknowledged ones, that only ${others.join(" and ")} stored.`,
     ...(isAlone ? [] : ["May be added: the last writes whose clients never learned whether they succeeded."]),
-    ...(services.some(({ name }) => name === "transactions")
-      ? ["Transactions that were in progress may be committed in one service and aborted in another."]
-      : []),
     ...(left.includes("ethereum") ? [NEW_CHAIN] : []),
   ];
 }

@@ -222,9 +222,9 @@ function quotas(reports: Reports): Result {
   for (const { name, groups, counters } of reports) {
     const { memoryBytes = Infinity } = counters;
     const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, size }] : []));
-    // Count only the key spaces. The other memory quotas are derived from the heap size, so they already scale with the
+    // Count only etcd. The other memory quotas are derived from the heap size, so they already scale with the
     // node's memory.
-    const chosen = limited.filter(({ group }) => /^(etcd$|keyspace-)/.test(group));
+    const chosen = limited.filter(({ group }) => group === "etcd");
     const total = chosen.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
     summary = `${byteSize(total)} in all, with ${byteSize(memoryBytes)} of memory`;
     const neededBytes = PER_QUOTA * total + BASE_BYTES;

@@ -1,23 +1,16 @@
-/** `quorate tx list | show | resolve | participants | add | remove`. */
+/** `quorate tx list | show | resolve`. */
 
 import { messageOf } from "@quorate/kernel";
-import { Administration, typeOf } from "@quorate/transactions";
-import * as v from "valibot";
+import { Administration } from "@quorate/transactions";
 
-import type { ClusterFlags } from "../cluster/endpoints.ts";
-import { ask } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { duration } from "../terminal/units.ts";
 
-export interface InspectFlags extends ClusterFlags {
-  /** Each participant as `NAME=URL`, for applications that run transactions without a cluster. */
+export interface TxFlags {
+  /** Each participant as `NAME=URL`. */
   readonly participant?: readonly string[];
-}
-
-export interface ResolveFlags extends InspectFlags {
-  readonly abandon?: string;
+  readonly json?: boolean;
   readonly acknowledge?: boolean;
 }
 
@@ -26,26 +19,7 @@ export interface PasswordFlags {
   readonly passwordFile?: string;
 }
 
-export interface AddFlags extends ClusterFlags, PasswordFlags {}
-
-export interface RemoveFlags extends ClusterFlags {
-  readonly force?: boolean;
-}
-
-const txSchema = v.object({
-  tx: v.string(),
-  state: v.string(),
-  decidedMs: v.nullable(v.number()),
-  deadlineMs: v.number(),
-  branches: v.array(v.object({ participant: v.string(), state: v.string() })),
-});
-type Tx = Awaited<ReturnType<Administration["show"]>> | v.InferOutput<typeof txSchema>;
-
-const listSchema = v.object({ transactions: v.array(txSchema), problems: v.record(v.string(), v.string()) });
-const participantsSchema = v.object({
-  participants: v.array(v.object({ name: v.string(), type: v.string(), url: v.string(), secret: v.string() })),
-});
-const addedSchema = v.object({ warnings: v.array(v.string()) });
+type Tx = Awaited<ReturnType<Administration["show"]>>;
 
 /** Advice for the administrator, by the state of a transaction's branch. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -59,11 +33,10 @@ const ADVICE: Readonly<Record<string, string>> = {
 /**
  * Lists the transactions that are in doubt. The exit status is 1 if there are any, or if a participant cannot be
  * queried.
- * @throws CliError if no node answers.
+ * @throws CliError if the participants are missing or invalid.
  */
-export async function list(flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { transactions, problems } =
-    (await withoutCluster(flags, (own) => own.list())) ?? (await ask(flags, "/transactions/list", {}, listSchema));
+export async function list(flags: TxFlags, terminal: Terminal): Promise<ExitStatus> {
+  const { transactions, problems } = await atParticipants(flags, (own) => own.list());
   if (flags.json === true) terminal.write(`${JSON.stringify({ transactions, problems })}\n`);
   else {
     terminal.write(transactions.length === 0 ? "no transaction is in doubt\n" : text(transactions, terminal));
@@ -75,77 +48,23 @@ export async function list(flags: InspectFlags, terminal: Terminal): Promise<Exi
 }
 
 /** @throws CliError as {@link list}. */
-export async function show(tx: string, flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
-  const view = await withoutCluster(flags, (own) => own.show(tx));
-  return print(view ?? (await ask(flags, "/transactions/show", { tx }, txSchema)), flags, terminal);
+export async function show(tx: string, flags: TxFlags, terminal: Terminal): Promise<ExitStatus> {
+  return print(await atParticipants(flags, (own) => own.show(tx)), flags, terminal);
 }
 
 /** @throws CliError as {@link list}, or if the transaction cannot be resolved in the requested way. */
-export async function resolve(tx: string, flags: ResolveFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { abandon, acknowledge = false } = flags;
-  const view = await withoutCluster(flags, async (own) => {
-    if (abandon === undefined) return acknowledge ? own.acknowledge(tx) : own.resolve(tx);
-    throw new Error(`--abandon needs a cluster: without one, remove ${abandon} from the participants`);
-  });
-  if (view !== undefined) return print(view, flags, terminal);
-  if (abandon !== undefined) {
-    await ask(flags, "/transactions/abandon", { tx, participant: abandon }, v.unknown());
-  }
-  if (acknowledge) await ask(flags, "/transactions/acknowledge", { tx }, v.unknown());
-  const path = abandon === undefined && !acknowledge ? "resolve" : "show";
-  return print(await ask(flags, `/transactions/${path}`, { tx }, txSchema), flags, terminal);
+export async function resolve(tx: string, flags: TxFlags, terminal: Terminal): Promise<ExitStatus> {
+  const view = await atParticipants(flags, (own) => (flags.acknowledge ? own.acknowledge(tx) : own.resolve(tx)));
+  return print(view, flags, terminal);
 }
 
-/** @throws CliError as {@link list}. */
-export async function participants(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { participants: all } = await ask(flags, "/transactions/participants", {}, participantsSchema);
-  if (flags.json === true) terminal.write(`${JSON.stringify({ participants: all })}\n`);
-  else {
-    const titles = ["NAME", "TYPE", "ADDRESS", "PASSWORD"].map((title) => ({ title }));
-    const rows = all.map(({ name, type, url, secret }) => [name, type, url, secret || "-"]);
-    terminal.write(table(titles, rows, terminal.paint));
-  }
-  return EXIT.fine;
-}
-
-/** @throws CliError as {@link list}, or if the participant cannot take part in transactions. */
-export async function add(name: string, url: string, flags: AddFlags, terminal: Terminal): Promise<ExitStatus> {
-  const body = { name, type: orUsage(() => typeOf(name, url)), url, secret: secretOf(flags) };
-  const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
-  for (const warning of warnings) terminal.warn(`warning: ${name}: ${warning}`);
-  terminal.write(flags.json === true ? `${JSON.stringify(body)}\n` : `${name} takes part now\n`);
-  return EXIT.fine;
-}
-
-/** @throws CliError as {@link list}, or if the participant may still have an unfinished transaction. */
-export async function remove(name: string, flags: RemoveFlags, terminal: Terminal): Promise<ExitStatus> {
-  await ask(flags, "/transactions/unregister", { name, force: flags.force }, v.unknown());
-  if (flags.force === true) {
-    terminal.warn(
-      `warning: prepared branches at ${name} keep their locks: if it returns, run quorate tx add with the same name within a day, and recovery ends them`,
-    );
-  }
-  terminal.write(flags.json === true ? "{}\n" : `${name} was removed\n`);
-  return EXIT.fine;
-}
-
-/**
- * Runs a command directly against the participants named by the flags or the environment. Resolves to undefined if the
- * command should go to a cluster instead.
- */
-async function withoutCluster<T>(
-  flags: InspectFlags,
-  command: (own: Administration) => Promise<T>,
-): Promise<T | undefined> {
-  const hasCluster = (flags.endpoints ?? flags.portBase ?? flags.dataDir) !== undefined;
-  if (hasCluster && flags.participant !== undefined) {
-    throw new CliError({
-      code: "usage",
-      reason: "--participant cannot be used together with the flags that address a cluster",
-    });
-  }
+/** Runs a command against the participants that the flags or the environment name. */
+async function atParticipants<T>(flags: TxFlags, command: (own: Administration) => Promise<T>): Promise<T> {
   const pairs = flags.participant ?? process.env["QUORATE_PARTICIPANTS"]?.match(/\S+/g) ?? [];
-  if (hasCluster || pairs.length === 0) return undefined;
+  if (pairs.length === 0) {
+    const reason = "give each of the application's participants as --participant NAME=URL, or in QUORATE_PARTICIPANTS";
+    throw new CliError({ code: "usage", reason });
+  }
   const entries = pairs.map((pair) => {
     const [, name, url] = /^([^=:]+)=(.*)$/.exec(pair) ?? [];
     if (name !== undefined) return [name, url!] as const;
@@ -179,24 +98,19 @@ export function orUsage<T>(parse: () => T): T {
   }
 }
 
-function print(tx: Tx, flags: ClusterFlags, terminal: Terminal): ExitStatus {
+function print(tx: Tx, flags: TxFlags, terminal: Terminal): ExitStatus {
   terminal.write(flags.json === true ? `${JSON.stringify(tx)}\n` : text([tx], terminal));
   return EXIT.fine;
 }
 
 function text(transactions: readonly Tx[], { paint }: Terminal): string {
   const now = Date.now();
-  const rows = transactions.map(({ tx, state, decidedMs, deadlineMs, branches }): readonly Cell[] => {
-    const age =
-      decidedMs === null
-        ? deadlineMs > now
-          ? `until ${new Date(deadlineMs).toISOString()}`
-          : "-"
-        : duration(Math.max(0, now - decidedMs));
+  const rows = transactions.map(({ tx, state, deadlineMs, branches }): readonly Cell[] => {
+    const deadline = deadlineMs > now ? new Date(deadlineMs).toISOString() : "passed";
     const list = branches.map((branch) => `${branch.participant} ${branch.state}`);
-    return [tx, state, age, list.join(", ")];
+    return [tx, state, deadline, list.join(", ")];
   });
-  const titles = ["TRANSACTION", "OUTCOME", "DECIDED", "BRANCHES"].map((title) => ({ title }));
+  const titles = ["TRANSACTION", "OUTCOME", "DEADLINE", "BRANCHES"].map((title) => ({ title }));
   const states = new Set(
     transactions.flatMap(({ state, branches }) => [state, ...branches.map((branch) => branch.state)]),
   );

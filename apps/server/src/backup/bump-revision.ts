@@ -1,5 +1,5 @@
 /**
- * Raises the revision of etcd key spaces during a restore or a recovery, like `etcdutl snapshot restore --bump-revision
+ * Raises the revision of etcd's store during a restore or a recovery, like `etcdutl snapshot restore --bump-revision
  * N --mark-compacted`.
  *
  * A cluster that continues from older data would reuse revisions that clients have already seen, and their watches
@@ -12,35 +12,29 @@ import { ServerError } from "@quorate/service/settings";
 
 import { groupKinds } from "./group-kinds.ts";
 
-type NamedGroup = Pick<GroupState, "id" | "name">;
-
 /**
- * Returns the groups that are etcd key spaces.
- * @throws ServerError if `bumpRevision` is not 0 and there is no key space.
+ * Returns whether one of the groups has a revision, as etcd's does.
+ * @throws ServerError if `bumpRevision` is not 0 and none has.
  */
-export async function keySpacesOf(groups: readonly NamedGroup[], bumpRevision: number): Promise<readonly NamedGroup[]> {
+export async function hasRevisionIn(groups: readonly Pick<GroupState, "id">[], bumpRevision: number): Promise<boolean> {
   const kindOf = await groupKinds();
-  const found = groups.filter(({ id }) => kindOf(id)?.machine.bumpRevision !== undefined);
-  if (found.length > 0 || bumpRevision === 0) return found;
+  const isFound = groups.some(({ id }) => kindOf(id)?.machine.bumpRevision !== undefined);
+  if (isFound || bumpRevision === 0) return isFound;
   const reason = "--bump-revision only affects etcd, and the data contains no etcd: leave it out";
   throw new ServerError({ code: "settings", reason });
 }
 
-/**
- * Passes the groups through, and raises the revision of those in `keySpaces` by `amount`. An amount of 0 changes
- * nothing.
- */
+/** Passes the groups through, and raises etcd's revision by `amount`. An amount of 0 changes nothing. */
 export async function* bumpRevisions(
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
-  keySpaces: readonly NamedGroup[],
   amount: number,
 ): AsyncGenerator<GroupState, void> {
   for await (const group of groups) {
-    if (amount === 0 || !keySpaces.some(({ id }) => id === group.id)) {
+    const machine = amount === 0 ? undefined : (await groupKinds())(group.id)?.machine;
+    if (machine?.bumpRevision === undefined) {
       yield group;
       continue;
     }
-    const { machine } = (await groupKinds())(group.id)!;
     const pieces = changeFoundation(group.pieces, machine, () => machine.bumpRevision?.(amount));
     yield { ...group, pieces };
   }

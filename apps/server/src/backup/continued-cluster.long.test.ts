@@ -11,36 +11,34 @@ import { nodeSettings } from "../settings/node-settings.ts";
 import { writeBackup } from "./backup.ts";
 import { recover, restore } from "./continued-cluster.ts";
 
-const ETHEREUM = 30;
+const [ETCD, ETHEREUM] = [1, 30];
 
 function emptyGroup(id: number, name: string): OpenGroupState {
   // The cast is safe because `firstState` takes its pieces from an open snapshot.
   return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
 }
 
-test("a restored and then recovered node keeps the key spaces and access flags of the backup", async (t) => {
+test("a restored and then recovered node keeps the access flags of the backup, and leaves out a service that no longer exists", async (t) => {
   const directory = temporaryDirectory(t);
   const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
   const origin = { id: "1", created: "", release: "", node: "n1", clusterId: "", clusterToken: "" };
-  const groups = [emptyGroup(21, "keyspace-stock"), emptyGroup(22, "keyspace-config")];
-  const [services, accessFlags] = [["transactions", "chubby"], ["--chubby-tokens-file"]];
+  const groups = [emptyGroup(ETCD, "etcd"), emptyGroup(21, "keyspace-stock")];
+  const [services, accessFlags] = [["etcd", "transactions", "chubby"], ["--chubby-tokens-file"]];
   await fs.promises.writeFile(file, writeBackup({ ...origin, services, accessFlags }, groups));
   const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
   const node = { name: "n1", dataDir };
   const settingsWith = (flags: object) => {
     const all = { ...node, chubbyTokensFile: "tokens", ...flags };
-    return nodeSettings({ flags: all }).ofService.get("transactions");
+    return nodeSettings({ flags: all }).services;
   };
   const withoutTokens = () => settingsWith({ chubbyTokensFile: undefined });
 
   await restore({ ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
-  assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
-  assert.deepEqual(settingsWith({ keyspaces: "stock,config,more" }), { keyspaces: ["stock", "config", "more"] });
-  assert.throws(() => settingsWith({ keyspaces: "config,stock" }), /must begin .*: stock,config$/);
+  assert.deepEqual(settingsWith({}), ["etcd", "chubby"]);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 
   await recover({ ...node, address: undefined, bumpRevision: 0 }, () => true);
-  assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
+  assert.deepEqual(settingsWith({}), ["etcd", "chubby"]);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 });
 

@@ -14,7 +14,7 @@ import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { catalogue, USUAL_SERVICES } from "../catalogue.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
-import { keptOf, readKept, saveKept } from "../settings/kept-settings.ts";
+import { readKept, saveKept } from "../settings/kept-settings.ts";
 import {
   type BackupSource,
   checkBackup,
@@ -24,7 +24,7 @@ import {
   type SavedFrom,
   type SavedGroup,
 } from "./backup.ts";
-import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
+import { bumpRevisions, hasRevisionIn } from "./bump-revision.ts";
 import {
   freshDirectory,
   isSwapping,
@@ -46,7 +46,7 @@ export interface RestoreOptions {
   /** The new cluster's token. Default: that of the backup's cluster. */
   readonly clusterToken: string | undefined;
   /**
-   * Amount to add to the revision of each etcd key space, which is then compacted. 0 leaves the key spaces unchanged.
+   * Amount to add to etcd's revision, whose history is then compacted. 0 leaves it unchanged.
    * All founders must use the same amount.
    */
   readonly bumpRevision: number;
@@ -58,8 +58,8 @@ type Check = (backup: Pick<Restored, "cluster" | "groups">) => Promise<void>;
 export interface Restored {
   readonly cluster: SavedFrom;
   readonly groups: readonly SavedGroup[];
-  /** Names of the groups that are etcd key spaces. */
-  readonly keySpaces: readonly string[];
+  /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
+  readonly hasRevision: boolean;
   /** Sentences that tell the operator which settings the restored services need. */
   readonly hints: readonly string[];
 }
@@ -86,7 +86,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const fresh = freshDirectory(dataDir);
   const copy = receivedFile(dataDir);
   const source = typeof file === "string" ? file : { ...file, bytes: copying(file.bytes, copy) };
-  const { checked, keySpaces } = await planRestore({ ...options, file: source }, check).catch((error: unknown) => {
+  const { checked, hasRevision } = await planRestore({ ...options, file: source }, check).catch((error: unknown) => {
     fs.rmSync(copy, { force: true });
     fs.rmdirSync(fresh);
     if (isNew) fs.rmdirSync(dataDir);
@@ -97,7 +97,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const backup = await readBackup(typeof file === "string" ? file : copy);
   const saved = reporting(backup.groups, (bytes) => progress?.("written", bytes, total));
   const hints: string[] = [];
-  const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), keySpaces, bumpRevision);
+  const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), bumpRevision);
   const { id, services, accessFlags } = checked.cluster;
   const clusterToken = options.clusterToken ?? checked.cluster.clusterToken;
   // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster, because
@@ -105,11 +105,11 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const origin = { state: bumpRevision === 0 ? id : `${id}+${bumpRevision}`, replaces: [] };
   await writeMember({ name, dataDir: fresh, founders: names, seed: clusterToken, origin }, groups);
   fs.rmSync(copy, { force: true });
-  saveKept(fresh, keptOf(checked.groups, accessFlags));
+  saveKept(fresh, { accessFlags });
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders: names, members: founders, services, consensus });
   swap(dataDir);
-  return { ...checked, hints, keySpaces: keySpaces.map((group) => group.name) };
+  return { ...checked, hints, hasRevision };
 }
 
 /** Passes a stream through unchanged, and writes a copy to `file`, which only its owner may read. */
@@ -127,15 +127,15 @@ async function* copying(bytes: AsyncIterable<Uint8Array>, file: string): AsyncGe
 }
 
 /**
- * Verifies the whole backup file, and finds its key spaces.
+ * Verifies the whole backup file.
  * @throws ServerError
  */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { file, bumpRevision } = options;
   const checked = await checkBackup(file, options.progress);
-  const keySpaces = await keySpacesOf(checked.groups, bumpRevision);
+  const hasRevision = await hasRevisionIn(checked.groups, bumpRevision);
   await check?.(checked);
-  return { checked, keySpaces };
+  return { checked, hasRevision };
 }
 
 export interface RecoverOptions {
@@ -146,7 +146,7 @@ export interface RecoverOptions {
   /** The node's peer address in the new cluster. If undefined, the address comes from its data or its settings. */
   readonly address: Pick<Member, "host" | "port"> | undefined;
   /**
-   * Amount to add to the revision of each etcd key space, as in {@link restore}. If an interrupted recovery is resumed,
+   * Amount to add to etcd's revision, as in {@link restore}. If an interrupted recovery is resumed,
    * the amount from its first attempt applies.
    */
   readonly bumpRevision: number;
@@ -177,8 +177,8 @@ export interface Remains {
   readonly isEmpty: boolean;
   /** Services whose data is on this disk but cannot be carried over to the new cluster. */
   readonly left: readonly string[];
-  /** Names of the services that are etcd key spaces. */
-  readonly keySpaces: readonly string[];
+  /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
+  readonly hasRevision: boolean;
 }
 
 /**
@@ -213,7 +213,7 @@ export async function recover(
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
   try {
     if (services.length === 0 && left.length > 0) throw nothingToRecover(dataDir);
-    const keySpaces = await keySpacesOf(services, bumpRevision);
+    const hasRevision = await hasRevisionIn(services, bumpRevision);
     const remains = {
       formerName: survivor.name,
       clusterId: charter?.id ?? "",
@@ -222,11 +222,11 @@ export async function recover(
       services,
       isEmpty: survivor.groups.every(({ isEmpty }) => isEmpty),
       left: left.map((service) => service.name),
-      keySpaces: keySpaces.map((group) => group.name),
+      hasRevision,
     };
     if (!(await confirm(remains))) return undefined;
     const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
-    const groups = bumpRevisions(surviving, keySpaces, bumpRevision);
+    const groups = bumpRevisions(surviving, bumpRevision);
     const fresh = freshDirectory(dataDir);
     await writeMember({ name, dataDir: fresh, founders: [name], seed, origin }, groups).catch((error: unknown) => {
       // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
@@ -254,7 +254,7 @@ export async function recover(
  * `valuesFrom`.
  */
 async function readRepaired({ dataDir, valuesFrom = [], omitDamaged = false }: RecoverOptions): Promise<Survivor> {
-  const kindOf = await groupKinds(readKept(dataDir));
+  const kindOf = await groupKinds();
   const donors: Survivor[] = [];
   try {
     // The directories that supply replacement values may be damaged too. That is safe, because values are matched by

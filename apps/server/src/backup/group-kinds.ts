@@ -7,24 +7,20 @@ import type { GroupKind } from "@quorate/host";
 import { type ServiceMachine } from "@quorate/service";
 
 import { catalogue, load } from "../catalogue.ts";
-import { type KeptSettings, NOTHING_KEPT } from "../settings/kept-settings.ts";
 
 interface ServiceGroup extends GroupKind {
   readonly machine: ServiceMachine;
 }
 
 /** Returns a lookup function that maps a group's id to its name and an empty state machine. */
-export async function groupKinds(kept: KeptSettings = NOTHING_KEPT): Promise<(id: number) => ServiceGroup | undefined> {
+export async function groupKinds(): Promise<(id: number) => ServiceGroup | undefined> {
   const services = catalogue.filter(({ engines }) => engines.length > 0);
   const modules = await Promise.all(services.map(load));
   return (id) => {
     const at = services.findIndex(({ groupId, groupCount = 1 }) => id >= groupId && id < groupId + groupCount);
     if (at < 0) return undefined;
-    const { name, groupId, namedGroups } = services[at]!;
-    const index = id - groupId;
-    const machine = modules[at]!.machine?.(index);
-    if (machine === undefined) return undefined;
-    if (index === 0 || namedGroups === undefined) return { name, machine };
-    return { name: `${namedGroups.prefix}${kept[namedGroups.setting]?.[index - 1] ?? index}`, machine };
+    const { name, groupId } = services[at]!;
+    const machine = modules[at]!.machine?.(id - groupId);
+    return machine && { name, machine };
   };
 }

@@ -101,15 +101,12 @@ async function openStates(
   level: "linearizable" | "stale",
   states: SavedState[],
 ): Promise<void> {
-  const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;
-  for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
-    // Open each group's snapshot as soon as its `read` resolves. A large command is executed in several steps, so at
-    // any later moment the state might be half changed.
-    const open = (group: NodeGroup) => group.read(level).then(() => group.openState());
-    const opened = await Promise.allSettled(part.map(open));
-    for (const each of opened) if (each.status === "fulfilled") states.push(each.value);
-    for (const each of opened) if (each.status === "rejected") throw each.reason;
-  }
+  // Open each group's snapshot as soon as its `read` resolves. A large command is executed in several steps, so at
+  // any later moment the state might be half changed.
+  const open = (group: NodeGroup) => group.read(level).then(() => group.openState());
+  const opened = await Promise.allSettled(groups.map(open));
+  for (const each of opened) if (each.status === "fulfilled") states.push(each.value);
+  for (const each of opened) if (each.status === "rejected") throw each.reason;
   // An application's state machine writes its snapshot in the background, so wait until it is ready.
   while (states.some(({ pieces }) => pieces.isReady === false)) {
     if (groups.some((group) => group.isStopped)) throw new HostError({ code: "stopped" });

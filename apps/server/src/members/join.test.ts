@@ -117,7 +117,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
     founders: ["n1"],
     members: [founder, self],
     services: ["etcd", "serf"],
-    kept: { keyspaces: [], accessFlags: [] },
+    kept: { accessFlags: [] },
     consensus: new Map([["etcd", "paxos"]]),
   });
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-join-"));
@@ -129,17 +129,17 @@ test("a node waits until it is added, and then has the settings of the cluster",
   assert.throws(() => readSavedCluster(directory), /cluster\.json is damaged, .* let the node join its cluster again/);
 });
 
-test("a node gets all services and key spaces of the cluster, from a member that has started", async (t) => {
+test("a node gets all services of the cluster, from a member that has started", async (t) => {
   const member = new FakeMember();
   await member.listen(t);
   member.add(listed("n4", "127.0.0.1:7561"));
-  const names = ["etcd", "chubby", "transactions", "keyspace-b", "keyspace-a", "documents"];
+  const names = ["etcd", "chubby", "documents"];
   const accessFlags = ["--documents-key-file"];
   const started = { ...member.report, accessFlags, groups: names.map(group) };
   member.report = { ...member.report, reason: STARTING };
   const cluster = await member.join("n4", () => (member.report = started)).joining;
-  assert.deepEqual(cluster?.services, ["etcd", "chubby", "transactions", "documents", "serf"]);
-  assert.deepEqual(cluster.kept, { keyspaces: ["b", "a"], accessFlags });
+  assert.deepEqual(cluster?.services, ["etcd", "chubby", "documents", "serf"]);
+  assert.deepEqual(cluster.kept, { accessFlags });
 });
 
 test("a node takes the place of a member that was added by its address only", async (t) => {
@@ -196,7 +196,7 @@ test("an empty founder takes the settings that it lacks from a member of the clu
   const [stranger, member] = [new FakeMember(), new FakeMember()];
   for (const each of [stranger, member]) await each.listen(t);
   stranger.report = { ...stranger.report, clusterId: "another", groups: ["etcd", "chubby"].map(group) };
-  member.report = { ...member.report, groups: ["etcd", "transactions", "keyspace-a"].map(group) };
+  member.report = { ...member.report, groups: ["etcd", "chubby"].map(group) };
   member.add(listed("n4", "127.0.0.1:7561"));
   const flags = { name: "n4", dataDir: temporaryDirectory(t), cluster: "n1=127.0.0.1:7501,n4=127.0.0.1:7561" };
   const members = [stranger, member].map(({ contact }) => ({
@@ -206,8 +206,8 @@ test("an empty founder takes the settings that it lacks from a member of the clu
   }));
   const adopt = () =>
     adoptSettings(nodeSettings({ flags }), { clusterId: "c", standing: undefined }, () => members, t.signal);
-  await assert.rejects(adopt(), /its cluster has transactions, a, which its settings lack/);
-  const { services, kept } = nodeSettings({ flags });
-  assert.deepEqual([services, kept["keyspaces"]], [["etcd", "transactions", "serf"], ["a"]]);
+  await assert.rejects(adopt(), /its cluster has chubby, which its settings lack/);
+  const { services } = nodeSettings({ flags });
+  assert.deepEqual(services, ["etcd", "chubby", "serf"]);
   await adopt();
 });

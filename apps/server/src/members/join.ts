@@ -20,7 +20,7 @@ import { ServerError } from "@quorate/service/settings";
 import { catalogue, parseEngines } from "../catalogue.ts";
 import { callOperation, fetchStatus, type RequestOptions } from "../http/requests.ts";
 import { HTTP } from "../ports.ts";
-import { keptOf, type KeptSettings } from "../settings/kept-settings.ts";
+import { type KeptSettings } from "../settings/kept-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { addressOf, isAnyAddress } from "./members.ts";
 import type { SavedCluster } from "./saved-cluster.ts";
@@ -191,7 +191,7 @@ export function clusterOf(report: NodeReport, self: Pick<Member, "name">): Joine
     members: report.members.filter(({ name }) => !isUnstartedMember(name)).map((member) => memberOf(member, report)),
     services: services.map(({ name }) => name),
     consensus,
-    kept: keptOf(report.groups, report.accessFlags),
+    kept: { accessFlags: report.accessFlags },
   };
 }
 

@@ -54,7 +54,7 @@ export async function findPlace(
 }
 
 /**
- * Waits until an empty node has a cluster. If it has joined one whose services, key spaces or access flags its own settings
+ * Waits until an empty node has a cluster. If it has joined one whose services or access flags its own settings
  * lack, as they may after a restore, this fetches them from a member of that cluster and saves them.
  * @throws ServerError if the node must start again with the saved settings.
  */
@@ -78,7 +78,7 @@ export async function adoptSettings(
 function saveLacking({ dataDir, given, services, kept }: CompleteSettings, cluster: JoinedCluster): void {
   const lacking = [
     ...cluster.services.filter((service) => given.services === undefined && !services.includes(service)),
-    ...Object.entries(cluster.kept).flatMap(([key, all]) => all.filter((each) => kept[key]?.includes(each) !== true)),
+    ...cluster.kept.accessFlags.filter((flag) => !kept.accessFlags.includes(flag)),
   ];
   if (lacking.length === 0) return;
   saveKept(dataDir, cluster.kept);

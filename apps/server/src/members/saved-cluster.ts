@@ -37,9 +37,14 @@ const schema = v.object({
   clusterToken: v.string(),
   founders: v.array(v.string()),
   members: memberList,
-  services: v.array(v.string()),
+  // An earlier build may have listed its transaction service, which no longer exists. The other services still start.
+  services: v.pipe(
+    v.array(v.string()),
+    v.filterItems((name) => name !== "transactions"),
+  ),
   consensus: v.pipe(
     v.string(),
+    v.transform((text) => text.replace(/^transactions=\w+,?|,transactions=\w+/, "")),
     v.transform((text) => (text === "" ? new Map<string, EngineName>() : parseEngines(text))),
     v.check((engines) => engines !== undefined, "names an unknown protocol"),
     v.transform((engines) => engines ?? new Map<string, EngineName>()),

@@ -7,19 +7,6 @@ import { test } from "node:test";
 import { saveKept } from "./kept-settings.ts";
 import { nodeSettings } from "./node-settings.ts";
 
-test("a node without transactions neither adds key spaces nor forgets any", (t) => {
-  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-kept-"));
-  t.after(() => fs.rmSync(dataDir, { recursive: true }));
-  const start = (services: string, keyspaces: string): readonly string[] => {
-    const { kept } = nodeSettings({ flags: { name: "n1", dataDir, services, keyspaces } });
-    saveKept(dataDir, kept);
-    return kept["keyspaces"]!;
-  };
-  assert.deepEqual(start("etcd", "x"), []);
-  assert.deepEqual(start("transactions", "a"), ["a"]);
-  assert.deepEqual(start("etcd", "a,b"), ["a"]);
-});
-
 test("a node that has restricted documents by a JWKS address or a hook does not start without", (t) => {
   for (const setting of ["documentsJwksUrl", "documentsAuthenticateUrl"]) {
     const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-kept-"));

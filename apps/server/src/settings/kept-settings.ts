@@ -1,7 +1,6 @@
 /**
  * Some settings are stored with the data, in `kept-settings.json`, because it is dangerous to forget them at a restart.
- * Without its access flags, a node would expose its data. Without its list of group names, it would assign data to the
- * wrong group.
+ * Without its access flags, a node would expose its data.
  *
  * A node saves these settings when it starts. A joining node gets them from a member, and a restored node gets them
  * from the backup.
@@ -13,21 +12,16 @@ import { isDeepStrictEqual } from "node:util";
 import { ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
-import { catalogue, servicesNamed } from "../catalogue.ts";
+import { servicesNamed } from "../catalogue.ts";
 import { JsonFile } from "../json-file.ts";
 import { kebab } from "./table.ts";
 
 export interface KeptSettings {
-  /**
-   * The settings that list consensus groups by name, such as etcd's key spaces, keyed by the setting's name. The order
-   * within a list matters, because a name's position determines which group holds its data.
-   */
-  readonly [setting: string]: readonly string[];
   /** The flags that restrict clients' access to a service. */
   readonly accessFlags: readonly string[];
 }
 
-export const NOTHING_KEPT: KeptSettings = keptOf([], []);
+export const NOTHING_KEPT: KeptSettings = { accessFlags: [] };
 
 interface ServiceSettings {
   readonly services: readonly string[];
@@ -37,22 +31,9 @@ interface ServiceSettings {
 
 export const KEPT_FILE: JsonFile<KeptSettings> = new JsonFile(
   "kept-settings.json",
-  v.objectWithRest({ accessFlags: v.array(v.string()) }, v.array(v.string())),
+  // The files of earlier builds have further lists, which their checksum covers.
+  v.looseObject({ accessFlags: v.array(v.string()) }),
 );
-
-/**
- * Computes the settings that are stored with a node's data: the names of its consensus groups and its access flags.
- * `groups` must be sorted by id.
- */
-export function keptOf(groups: readonly { readonly name: string }[], accessFlags: readonly string[]): KeptSettings {
-  const lists = catalogue
-    .flatMap(({ namedGroups }) => namedGroups ?? [])
-    .map(({ setting, prefix }) => {
-      const own = groups.filter(({ name }) => name.startsWith(prefix));
-      return [setting, own.map(({ name }) => name.slice(prefix.length))] as const;
-    });
-  return { ...Object.fromEntries(lists), accessFlags };
-}
 
 export function keptFile(dataDir: string): string {
   return path.join(dataDir, KEPT_FILE.name);
@@ -75,31 +56,12 @@ export function saveKept(dataDir: string, kept: KeptSettings): void {
 
 /**
  * Merges a node's current settings with `kept`, the settings that were stored with the data. The current settings may
- * append group names and add access flags, but may not remove any.
+ * add access flags, but may not remove any.
  * @param source - Where `kept` came from, for error messages.
  * @throws ServerError if the two contradict each other.
  */
 export function withKept<S extends ServiceSettings>(settings: S, kept: KeptSettings, source: string): S {
-  const accessFlags = accessFlagsOf(settings, kept, source);
-  const ofService = new Map(settings.ofService);
-  const lists: Record<string, readonly string[]> = {};
-  for (const { name, namedGroups } of catalogue) {
-    if (namedGroups === undefined) continue;
-    const { setting } = namedGroups;
-    const former = kept[setting] ?? [];
-    // The cast is safe because a setting that names consensus groups is always a list of strings.
-    const own = Reflect.get(ofService.get(name)!, setting) as readonly string[];
-    // Keep the saved list of group names if the node does not run the service, because the configured list then has no
-    // effect.
-    const list = settings.services.includes(name) && own.length > 0 ? own : former;
-    if (former.some((each, index) => list[index] !== each)) {
-      const reason = `--${kebab(setting)} is ${list.join(",")}, but must begin with those of ${source}: ${former.join(",")}`;
-      throw new ServerError({ code: "settings", reason });
-    }
-    lists[setting] = list;
-    ofService.set(name, { ...ofService.get(name), [setting]: list });
-  }
-  return { ...settings, ofService, kept: { ...lists, accessFlags } };
+  return { ...settings, kept: { accessFlags: accessFlagsOf(settings, kept, source) } };
 }
 
 /**

@@ -107,13 +107,9 @@ export class SupervisedService {
     this.restarting = this.restart(isPermanent);
   }
 
-  /**
-   * Closes the service for good.
-   * @param usersClosed - Resolves when the services that depend on this one have closed. It keeps serving until then.
-   */
-  async close(graceMs: number, usersClosed: Promise<unknown>): Promise<void> {
+  /** Closes the service for good. */
+  async close(graceMs: number): Promise<void> {
     this.stopping.abort();
-    await usersClosed;
     // Close the service first. A restart in progress may be waiting for the service to become ready, and only `close`
     // ends that wait.
     await this.service?.close(graceMs);

@@ -35,8 +35,8 @@ async function plant(t: TestContext, service: string, error: Error): Promise<voi
   apply.mock.mockImplementationOnce(() => assert.fail(error));
 }
 
-test("a service that throws starts again from the disk, with those that use it", async (t) => {
-  const { get, status, serves, etcd } = await start(t, "etcd,chubby,transactions");
+test("a service that throws starts again from the disk", async (t) => {
+  const { get, status, serves, etcd } = await start(t, "etcd,chubby");
   await etcd("put", { key: "YQ==", value: "YQ==" });
   const termOfChubby = async () => (await status()).groups.find((g) => g.name === "chubby")!.term;
   const term = await termOfChubby();
@@ -47,7 +47,6 @@ test("a service that throws starts again from the disk, with those that use it",
   assert.equal(await termOfChubby(), term);
   const metrics = await get("/metrics");
   assert.match(metrics, /^quorate_service_failures_total\{service="etcd"\} 1$/m);
-  assert.match(metrics, /^quorate_service_failures_total\{service="transactions"\} [1-9]/m);
   assert.match(metrics, /^quorate_service_failures_total\{service="chubby"\} 0$/m);
 });
 

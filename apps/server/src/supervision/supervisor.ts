@@ -10,7 +10,7 @@ import { StorageError } from "@quorate/storage";
 import type { RunningService } from "../threads/service-thread.ts";
 import { SupervisedService } from "./supervised-service.ts";
 
-export type Supervision = Pick<ServiceHost, "uses" | "fail" | "clock">;
+export type Supervision = Pick<ServiceHost, "fail" | "clock">;
 
 export interface SupervisorOptions {
   readonly node: Node;
@@ -33,8 +33,6 @@ export class Supervisor {
   changes = 0;
   private readonly options: SupervisorOptions;
   private readonly all = new Map<string, SupervisedService>();
-  /** For each service, the other services that depend on it. */
-  private readonly users = new Map<string, Set<SupervisedService>>();
   private hasStarted = false;
   private onStarted: () => void = () => {};
   private readonly started = new Promise<void>((resolve) => (this.onStarted = resolve));
@@ -43,7 +41,6 @@ export class Supervisor {
     this.options = options;
     for (const definition of options.definitions) {
       this.all.set(definition.name, this.supervise(definition));
-      this.users.set(definition.name, new Set());
     }
     const metrics = new SampledMetrics(options.node.metrics.registry);
     const each = (valueOf: (service: SupervisedService) => number) => (report: Report) => {
@@ -128,33 +125,21 @@ export class Supervisor {
   }
 
   async close(graceMs: number): Promise<void> {
-    const closed = new Map<SupervisedService, Promise<void>>();
-    // Close the services in reverse start order. Each service keeps serving until the services that depend on it have
-    // finished their calls.
-    for (const [name, service] of [...this.all].toReversed()) {
-      const users = [...this.users.get(name)!].map((user) => closed.get(user) ?? Promise.resolve());
-      closed.set(service, service.close(graceMs, Promise.allSettled(users)));
-    }
+    const closed = Array.from(this.all.values(), (service) => service.close(graceMs));
     this.onStarted();
-    await Promise.all(closed.values());
+    await Promise.all(closed);
   }
 
   private supervise(definition: Service): SupervisedService {
     const { node, prepare, onServing, onEvent } = this.options;
     const { name } = definition;
     const logger = node.logger.child({ service: name });
-    const uses = (other: string): PreparedService | undefined => {
-      const used = this.all.get(other);
-      if (used?.failure !== undefined) throw usedHasFailed(other);
-      this.users.get(other)?.add(supervised);
-      return used?.service;
-    };
     const supervised: SupervisedService = new SupervisedService({
       definition,
       node,
       logger,
       started: this.started,
-      prepare: (fail) => prepare(definition, { uses, fail, clock: guardedClock(fail) }),
+      prepare: (fail) => prepare(definition, { fail, clock: guardedClock(fail) }),
       onServing: (addresses) => {
         this.update();
         if (supervised.failureCount > 0) onEvent(name, "serves again");
@@ -168,7 +153,6 @@ export class Supervisor {
         // reported twice.
         if (this.hasStarted || this.all.size > 1) logger.error({ err: error }, text);
         onEvent(name, `has failed: ${this.failures[name]}`);
-        for (const user of this.users.get(name)!) user.fail(usedHasFailed(name));
       },
     });
     return supervised;
@@ -181,8 +165,4 @@ export class Supervisor {
       if (service !== undefined && failure === undefined) this.services.set(name, service);
     }
   }
-}
-
-function usedHasFailed(name: string): Error {
-  return new Error(`it depends on ${name}, which has failed on this node`);
 }

@@ -33,7 +33,7 @@ const HASTY_MS = 700;
  * The address of this node, for the commands that the page shows. Without it, a command would use the default ports,
  * where a different cluster may be running.
  */
-export const ENDPOINTS: string = location.protocol === "https:" ? location.origin : location.host;
+const ENDPOINTS: string = location.protocol === "https:" ? location.origin : location.host;
 
 export function Actions({ members }: { readonly members: readonly Member[] }): ComponentChildren {
   const [chosen, choose] = useState("");

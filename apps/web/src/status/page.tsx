@@ -15,7 +15,6 @@ import { Monitor } from "./monitor.ts";
 import type { ClusterStatus } from "./reports.ts";
 import { Services } from "./services.tsx";
 import { explanationOf, hasLocks, isEtcd, isStore, verdictOf } from "./summary.ts";
-import { Transactions } from "./transactions.tsx";
 
 function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   const credentials = useState(NO_CREDENTIALS);
@@ -77,18 +76,16 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
 function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
   const tabs = new Map([["", "Overview"]]);
   for (const group of groups.filter(isStore)) {
-    tabs.set(group, isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " in ")}` : "Znodes");
+    tabs.set(group, isEtcd(group) ? "Keys" : "Znodes");
   }
   if (groups.some(hasLocks)) tabs.set("locks", "Locks");
-  if (groups.includes("transactions")) tabs.set("transactions", "Transactions");
   return tabs;
 }
 
 function contentOf(place: StatusRoute, monitor: Monitor, cluster: ClusterStatus): ComponentChildren {
-  const { groups, nowMs } = monitor;
+  const { groups } = monitor;
   const names = groups.map(({ name }) => name);
   if (place.tab === "locks") return <Locks groups={names.filter(hasLocks)} />;
-  if (place.tab === "transactions") return <Transactions nowMs={nowMs} keyspaces={names.filter(isEtcd)} />;
   if (place.tab !== "") return <Browser key={place.tab} place={place} />;
   return (
     <>

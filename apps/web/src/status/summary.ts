@@ -16,9 +16,8 @@ export interface Verdict {
   readonly text: string;
 }
 
-/** Whether a group is an etcd store: the `etcd` group itself, or one of the transaction manager's key spaces. */
 export function isEtcd(group: string): boolean {
-  return group === "etcd" || group.startsWith("keyspace-");
+  return group === "etcd";
 }
 
 /** Whether a group has keys or znodes to browse. */

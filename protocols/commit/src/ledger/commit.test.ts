@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Commit, type CommitDriver } from "./commit.ts";
 import { branchId, txIdOf } from "./names.ts";
-import { TestNode } from "./node.fixture.ts";
+import { TestInstance } from "./instance.fixture.ts";
 import { DatabaseRecovery } from "./recovery/database-recovery.ts";
 import { RECOVERY_DEFAULTS } from "./recovery/options.ts";
 import type { Resource, ResourceBranch } from "./resource.ts";
@@ -11,25 +11,25 @@ import { Future, start } from "./task.ts";
 
 test("the deciding branch takes its claim only if the prepares are slow", () => {
   const claimsAfter = (prepareMs: number): number => {
-    const node = new TestNode();
+    const instance = new TestInstance();
     const prepared = new Future<void>();
     let claims = 0;
     const branch = { prepare: () => prepared, commit: () => {}, claim: () => Future.of(void claims++) };
     // The casts are safe because a prepare uses nothing else.
     const branches = new Map(["orders", "stock"].map((name) => [name, Future.of(branch as unknown as ResourceBranch)]));
-    const attempt = { id: node.newTx("1"), key: "", decidedBy: "orders", deadlineMs: 9000, branches, hasKeys: false };
-    start(new Commit(attempt, { timers: node } as unknown as CommitDriver).prepare());
-    node.pass(prepareMs);
+    const attempt = { id: instance.newTx("1"), hasKey: false, decidedBy: "orders", deadlineMs: 9000, branches };
+    start(new Commit(attempt, { timers: instance } as unknown as CommitDriver).prepare());
+    instance.pass(prepareMs);
     prepared.resolve();
-    node.pass(1000);
+    instance.pass(1000);
     return claims;
   };
   assert.deepEqual([claimsAfter(0), claimsAfter(500)], [0, 1]);
 });
 
 test("recovery refuses a transaction without a claim only once two polls have seen its branch", () => {
-  const node = new TestNode();
-  const tx = branchId(txIdOf({ ledger: "ledger001", deadlineMs: node.wallMs() + 60_000 }, "1"), "orders");
+  const instance = new TestInstance();
+  const tx = branchId(txIdOf({ ledger: "ledger001", deadlineMs: instance.wallMs() + 60_000 }, "1"), "orders");
   let refusals = 0;
   const database: Partial<Resource> = {
     inDoubt: () => Future.of([tx]),
@@ -40,7 +40,7 @@ test("recovery refuses a transaction without a claim only once two polls have se
   };
   const recovery = new DatabaseRecovery({
     ...RECOVERY_DEFAULTS,
-    timers: node,
+    timers: instance,
     participants: { names: ["stock"], get: () => Future.of(database as Resource) },
     isTemporary: () => false,
     isUsed: () => false,
@@ -48,7 +48,7 @@ test("recovery refuses a transaction without a claim only once two polls have se
   });
   recovery.tick();
   assert.equal(refusals, 0);
-  node.pass(RECOVERY_DEFAULTS.intervalMs);
+  instance.pass(RECOVERY_DEFAULTS.intervalMs);
   recovery.tick();
   assert.equal(refusals, 1);
 });

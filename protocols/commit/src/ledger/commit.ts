@@ -3,10 +3,10 @@
  * (its parts at each participant), requests the decision, and applies the outcome. If the client fails in between,
  * recovery finishes the branches.
  *
- * The decision is made either by the replicated ledger (`ledger.ts`) or by a database, the _decider_. The decider is
- * the only participant, or a database that was chosen when the first branch began. Once all other branches are
- * prepared, the decider commits its own branch in one phase. Every branch writes a _marker row_ that is visible only if
- * the branch commits, so the decider's marker row records the decision.
+ * The decision is made by a database, the _decider_. It is the only participant, or else a database that was chosen
+ * before the first branch began. Once all other branches are prepared, the decider commits its own branch in one phase.
+ * Every branch writes a _marker row_ that is visible only if the branch commits, so the decider's marker row records
+ * the decision.
  *
  * If the decider's answer is lost, the client looks for that row. If there is none, it inserts a row with the same name
  * that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit optimizations
@@ -23,13 +23,13 @@ import { Timeout, type Timers, withDeadline } from "./timers.ts";
 /** One attempt at a transaction. */
 export interface Attempt {
   readonly id: TxId;
-  /** The idempotency key; "" without one. */
-  readonly key: string;
+  /** Whether the transaction stores an idempotency key. */
+  readonly hasKey: boolean;
   /**
-   * The database whose own commit decides the transaction. Undefined if the cluster's transaction log (the ledger)
-   * decides. If the transaction turns out to use only one database, that database may decide instead.
+   * The database whose own commit decides the transaction. If the transaction turns out to use only one database, that
+   * database may decide instead.
    */
-  readonly decidedBy: string | undefined;
+  readonly decidedBy: string;
   /** The transaction's time limit, as a deadline on the driver's monotonic clock. */
   readonly deadlineMs: number;
   /**
@@ -37,21 +37,9 @@ export interface Attempt {
    * knows it.
    */
   readonly branches: ReadonlyMap<string, Reply<ResourceBranch>>;
-  /** Whether the transaction has used a key space (a key-value store) of this cluster or another. */
-  readonly hasKeys: boolean;
 }
 
-export interface DecidedAnswer {
-  readonly outcome: Outcome | "forgotten";
-  readonly reason: string;
-  /** The participant or transaction that caused an abort. */
-  readonly by: string;
-}
-
-/**
- * What the commit protocol needs from the client that runs it, apart from the branches. Requests to the ledger (the
- * cluster's transaction log) fail if no node returns the outcome.
- */
+/** What the commit protocol needs from the client that runs it, apart from the branches. */
 export interface CommitDriver {
   readonly timers: Timers;
   readonly participants: Pick<Resources, "get">;
@@ -60,18 +48,8 @@ export interface CommitDriver {
    * there, because the database must still commit something to record the decision.
    */
   begin(decider: string): Reply<ResourceBranch>;
-  /**
-   * Returns the name of the transaction log (ledger) that a database keeps. This method only exists without a cluster,
-   * where each database logs its own decisions.
-   */
-  ledgerOf?(name: string): string | undefined;
-  /**
-   * Asks a cluster node to commit this attempt, and sends along its reads and writes in key-value stores. The request
-   * may be repeated at several nodes.
-   */
-  commit(): Reply<DecidedAnswer>;
-  /** Asks the cluster's transaction log (the ledger) to abort this attempt, unless it is already decided. */
-  abort(deadlineMs: number): Reply<DecidedAnswer>;
+  /** Returns the id of a database's ledger (see names.ts), if it is known. */
+  ledgerOf(name: string): string | undefined;
 }
 
 export type Ending =
@@ -80,16 +58,8 @@ export type Ending =
    * finish them.
    */
   | { readonly type: "committed"; readonly tx: TxId; readonly pending: readonly string[] }
-  /** This attempt was aborted, because the earlier transaction `tx` has committed with the same idempotency key. */
-  | { readonly type: "repeated"; readonly tx: TxId }
-  /** The transaction was aborted. If the commit request failed without an outcome, `cause` is its error. */
-  | {
-      readonly type: "aborted";
-      readonly tx: TxId;
-      readonly reason: string;
-      readonly by: string;
-      readonly cause?: unknown;
-    }
+  /** The answer to the commit was lost, and the deciding database has then reported that it did not commit. */
+  | { readonly type: "aborted"; readonly tx: TxId }
   | { readonly type: "unknown"; readonly tx: TxId };
 
 /**
@@ -128,9 +98,7 @@ export class Commit {
   private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Reply<void>>();
-  /**
-   * The database whose commit decides the transaction. Undefined if the cluster's transaction log (the ledger) decides.
-   */
+  /** The database whose commit decides the transaction. It is undefined if there is no branch to commit. */
   private decider: string | undefined;
 
   constructor(attempt: Attempt, driver: CommitDriver) {
@@ -149,18 +117,15 @@ export class Commit {
     for (const [name, branch] of this.branches) {
       if (name !== this.decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
     }
-    if (this.prepares.size === 0) return;
-    const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
     const { decider, driver } = this;
+    if (decider === undefined || this.prepares.size === 0) return;
+    const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
     let claimed: Reply<void> | undefined;
-    const cancel =
-      decider === undefined
-        ? undefined
-        : driver.timers.after(CLAIM_MS, () => void (claimed = start(this.claim(decider))));
+    const cancel = driver.timers.after(CLAIM_MS, () => void (claimed = start(this.claim(decider))));
     try {
       yield* withDeadline(driver.timers, deadlineMs, together(prepared));
     } finally {
-      cancel?.();
+      cancel();
     }
     yield* wait(claimed);
   }
@@ -169,8 +134,9 @@ export class Commit {
    * Phase 2: obtains the decision and applies it to the branches.
    * @throws the deciding database's error, if it has not committed
    */
-  decide(): Task<Ending> {
-    return this.decider === undefined ? this.decideAtLedger() : this.decideAt(this.decider);
+  *decide(): Task<Ending> {
+    if (this.decider === undefined) return { type: "committed", tx: this.attempt.id, pending: [] };
+    return yield* this.decideAt(this.decider);
   }
 
   /** Rolls back all branches of a transaction that cannot commit. */
@@ -182,22 +148,19 @@ export class Commit {
   }
 
   private *chooseDecider(): Task<string | undefined> {
-    const { key, decidedBy, hasKeys, deadlineMs } = this.attempt;
+    const { hasKey, decidedBy, deadlineMs } = this.attempt;
     const { branches, driver } = this;
     // If only one database takes part, its own commit can be the decision. But that changes the transaction's name,
     // which says who decides. So it is not done with an idempotency key, because the key is stored with the original
     // name.
-    const [only] = branches.size === 1 && key === "" && !hasKeys ? branches.keys() : [];
+    const [only] = branches.size === 1 && !hasKey ? branches.keys() : [];
     if (only !== undefined && (yield* this.canDecide(only))) return only;
-    if (decidedBy === undefined || (branches.size === 0 && !hasKeys)) return undefined;
-    if (!hasKeys && !branches.has(decidedBy)) {
+    if (branches.size === 0) return undefined;
+    if (!branches.has(decidedBy)) {
       branches.set(decidedBy, driver.begin(decidedBy));
       yield* withDeadline(driver.timers, deadlineMs, wait(branches.get(decidedBy)));
     }
-    if (!hasKeys && (yield* this.canDecide(decidedBy))) return decidedBy;
-    throw new Error(
-      `${decidedBy} cannot decide the transaction: decidedBy must be a database, and the transaction must not use key spaces`,
-    );
+    return decidedBy;
   }
 
   private *canDecide(name: string): Task<boolean> {
@@ -227,28 +190,6 @@ export class Commit {
     }
   }
 
-  private *decideAtLedger(): Task<Ending> {
-    const { id: tx, key, branches, hasKeys, deadlineMs } = this.attempt;
-    const { driver } = this;
-    if (branches.size === 0 && !hasKeys && key === "") return { type: "committed", tx, pending: [] };
-    let answer: DecidedAnswer | undefined;
-    let cause: unknown;
-    try {
-      answer = yield* withDeadline(driver.timers, deadlineMs, wait(driver.commit()));
-    } catch (error) {
-      // The commit request got no answer, but it may still succeed, so the client must not roll back on its own. It
-      // asks the cluster to abort instead, and the answer tells it the real outcome.
-      answer = yield* orElse(wait(driver.abort(this.deadlineOf("resolve"))), undefined);
-      answer &&= { ...answer, reason: "unavailable" };
-      cause = error;
-    }
-    if (answer?.outcome === "committed") return yield* this.finish(tx);
-    if (answer?.outcome !== "aborted") return this.leaveToRecovery(tx);
-    yield* this.settle("aborted");
-    const { reason, by } = answer;
-    return reason === "repeated" ? { type: reason, tx: by } : { type: "aborted", tx, reason, by, cause };
-  }
-
   private *decideAt(decider: string): Task<Ending> {
     const id = this.idAt(decider);
     const tx = branchId(id, decider);
@@ -273,23 +214,23 @@ export class Commit {
     if (outcome === "committed") return yield* this.finish(tx);
     if (outcome !== "aborted") return this.leaveToRecovery(tx);
     yield* this.abort();
-    return { type: "aborted", tx, reason: "lost", by: decider };
+    return { type: "aborted", tx };
   }
 
   /**
-   * Returns the name that the transaction has if the database `decider` decides it. The name says which transaction log
-   * (ledger) holds the decision.
+   * Returns the name that the transaction has if the database `decider` decides it. The name says which ledger
+   * holds the decision.
    */
   private idAt(decider: string): TxId {
     const { id, decidedBy } = this.attempt;
-    const ledger = decider === decidedBy ? undefined : this.driver.ledgerOf?.(decider);
+    const ledger = decider === decidedBy ? undefined : this.driver.ledgerOf(decider);
     return ledger === undefined ? id : id.replace(`q.${parseTxId(id)!.ledger}.`, `q.${ledger}.`);
   }
 
   /** Finds out the outcome after the deciding database's answer to the commit was lost. */
   protected resolve(tx: TxId): Task<Outcome | "forgotten" | "unknown"> {
     const { driver } = this;
-    return orElse(resolveOutcome(driver, tx, driver.timers.wallMs(), this.deadlineOf("resolve")), "unknown");
+    return orElse(resolveOutcome(driver, tx, this.deadlineOf("resolve")), "unknown");
   }
 
   private *finish(tx: TxId): Task<Ending> {
@@ -332,8 +273,7 @@ export class Commit {
   }
 
   private *recordAbort(): Task<void> {
-    const { id, decidedBy, deadlineMs } = this.attempt;
-    if (decidedBy === undefined) return void (yield* wait(this.driver.abort(deadlineMs)));
+    const { id, decidedBy } = this.attempt;
     const decider = yield* wait(this.driver.participants.get(decidedBy, parseTxId(id)!.ledger));
     yield* wait(decider?.decide?.(id));
   }
@@ -349,8 +289,8 @@ export class Commit {
  * The name under which a transaction runs at a participant. It includes the deciding database, so that recovery knows
  * where to find the decision.
  */
-export function nameAt(participant: string, id: TxId, decidedBy: string | undefined): TxId {
-  return decidedBy === undefined || decidedBy === participant ? id : branchId(id, decidedBy);
+export function nameAt(participant: string, id: TxId, decidedBy: string): TxId {
+  return decidedBy === participant ? id : branchId(id, decidedBy);
 }
 
 function abandon(begun: Reply<ResourceBranch>): void {

@@ -1,14 +1,11 @@
 /**
- * Transaction names have the form `q.LEDGER.DEADLINE.RANDOM`. If a database decides the transaction instead of the
- * ledger, that database's name is appended; the result is also the name of the branch there. Names contain only
- * letters, digits and dots, because some drivers strip other characters. They have at most 64 bytes, which is MariaDB's
- * limit.
+ * Transaction names have the form `q.LEDGER.DEADLINE.RANDOM`. Outside the deciding database, that database's name is
+ * appended; the result is also the name of the branch there. Names contain only letters, digits and dots, because some
+ * drivers strip other characters. They have at most 64 bytes, which is MariaDB's limit.
  *
- * The ledger's name keeps the branches of two clusters apart. The deadline fences clients: a transaction cannot commit
- * after it, so recovery may then abort an undecided one.
- *
- * Without a cluster, each database is its own ledger, named after the database's identity. That keeps recovery from
- * asking a different database that merely has the same name in its application.
+ * A _ledger_ is the table in which a database records its decisions, and `LEDGER` is an id of that database. It keeps
+ * recovery from asking a different database that merely has the same name in its application. The deadline fences
+ * clients: recovery may abort a transaction that is still undecided after it.
  */
 
 import type { TxId } from "../outcome.ts";
@@ -16,23 +13,20 @@ import type { TxId } from "../outcome.ts";
 /** The longest time that a transaction may take. */
 export const MAX_TIMEOUT_MS = 3_600_000;
 
-/**
- * A pattern that matches the name of any transaction log (ledger) that a database keeps. Those names have nine
- * characters, whereas a cluster's ledger name has at most eight. The pattern also works in SQL's `LIKE`.
- */
-export const DATABASE_LEDGERS = "_________";
+/** The number of characters in the id of a ledger. */
+export const LEDGER_LENGTH = 9;
 
 export interface TxName {
   readonly ledger: string;
-  /** Milliseconds since 1970, by the clock of the ledger's log. */
+  /** Milliseconds since 1970, by the clock of the instance that began the transaction. */
   readonly deadlineMs: number;
-  /** The database that decides the transaction. Undefined if the cluster's transaction log (the ledger) decides. */
+  /** The database that decides the transaction. Undefined in the name that the transaction has in that database. */
   readonly decider?: string | undefined;
 }
 
 /**
  * Builds a transaction's name.
- * @param random - At most 24 letters and digits; at most 10 with a decider, because of MariaDB's limit.
+ * @param random - At most 10 letters and digits, because of MariaDB's limit.
  */
 export function txIdOf({ ledger, deadlineMs }: Omit<TxName, "decider">, random: string): TxId {
   return `q.${ledger}.${deadlineMs.toString(36)}.${random}`;
@@ -45,15 +39,9 @@ export function parseTxId(tx: string): TxName | undefined {
   return { ledger: match[1]!, deadlineMs: Number.parseInt(match[2]!, 36), decider: match[3] };
 }
 
-const TX = /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
+const TX = /^q\.([a-z0-9]{9})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
 
-/** Whether `tx` belongs to `ledger`. With {@link DATABASE_LEDGERS} as the ledger, any database's ledger matches. */
-export function isOfLedger(tx: string, ledger: string): boolean {
-  const own = parseTxId(tx)?.ledger;
-  return ledger === DATABASE_LEDGERS ? own?.length === ledger.length : own === ledger;
-}
-
-/** The pattern that names of participants and key spaces must match. */
+/** The pattern that names of participants must match. */
 export const PARTICIPANT_NAME: RegExp = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 
 /** The name of a branch: the part of a transaction at one participant. */
@@ -69,8 +57,7 @@ const KNOWN_MS = 82_800_000;
 
 /**
  * Whether the database that decides a transaction may have removed the outcome.
- *
- * @param nowMs - By the clock of the ledger, like the deadline.
+ * @param nowMs - Milliseconds since 1970.
  */
 export function mayBeForgotten(tx: TxId, nowMs: number): boolean {
   return parseTxId(tx)!.deadlineMs + KNOWN_MS < nowMs;
@@ -83,12 +70,8 @@ export function parseBranchId(branch: string): { readonly tx: TxId; readonly par
   return parseTxId(tx) !== undefined && PARTICIPANT_NAME.test(participant) ? { tx, participant } : undefined;
 }
 
-/**
- * Returns the transaction that a branch name belongs to. Returns undefined if the name is for another participant or
- * another ledger.
- */
-export function txOfBranch(branch: string, participant: string, ledger: string): TxId | undefined {
+/** Returns the transaction that a branch name belongs to, or undefined if the name is not one of this participant. */
+export function txOfBranch(branch: string, participant: string): TxId | undefined {
   const known = parseBranchId(branch);
-  if (known?.participant !== participant) return undefined;
-  return isOfLedger(known.tx, ledger) ? known.tx : undefined;
+  return known?.participant === participant ? known.tx : undefined;
 }

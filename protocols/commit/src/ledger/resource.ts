@@ -7,23 +7,16 @@ import type { Outcome, TxId } from "../outcome.ts";
 import { type Reply, type Task, wait } from "./task.ts";
 import { Timeout, type Timers, withDeadline } from "./timers.ts";
 
-/** The methods that recovery needs from any participant, whether it is a database or a key-value store. */
-export interface Recoverable {
-  /** Lists the ledger's transactions that have a prepared branch at this participant. */
-  inDoubt(ledger: string): Reply<readonly TxId[]>;
+/** A participant. Each branch writes a marker row there, which is visible if and only if the branch has committed. */
+export interface Resource {
+  /** Lists the transactions that have a prepared branch at this participant. */
+  inDoubt(): Reply<readonly TxId[]>;
   /**
    * Ends a prepared branch. Succeeds if there is no such branch. Success does not prove that the branch has ended; only
-   * {@link inDoubt} and {@link Resource.committed} show that.
-   *
-   * @param attempt - For key spaces: the attempt that has committed, since another one may have prepared the
-   *   transaction again.
+   * {@link inDoubt} and {@link committed} show that.
    * @throws if it cannot be ended now.
    */
-  settle(tx: TxId, outcome: Outcome, attempt: string): Reply<void>;
-}
-
-/** A registered participant. Each branch writes a marker row there, which is visible if and only if it has committed. */
-export interface Resource extends Recoverable {
+  settle(tx: TxId, outcome: Outcome): Reply<void>;
   /**
    * Checks that the server is the primary. Implement this for databases whose replicas also answer {@link inDoubt}. A
    * replica may simply lag, so recovery must not report the commits that it lacks as lost.
@@ -33,7 +26,7 @@ export interface Resource extends Recoverable {
   /** Returns those of `txs` that have committed here. */
   committed(txs: readonly TxId[]): Reply<ReadonlySet<TxId>>;
   /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
-  markers(ledger: string, ageMs: number): Reply<readonly TxId[]>;
+  markers(ageMs: number): Reply<readonly TxId[]>;
   /** For databases: returns up to `count` marker rows, choosing those with the latest deadlines. */
   latestMarkers?(ledger: string, count: number): Reply<readonly Marker[]>;
   /**
@@ -59,12 +52,12 @@ export interface Resource extends Recoverable {
   isClaimed?(tx: TxId): Reply<boolean>;
 }
 
-/** The registered participants. */
+/** An application's participants. */
 export interface Resources {
   readonly names: readonly string[];
   /**
    * Returns the participant with this name, or undefined if there is none.
-   * @param ledger - The ledger of a transaction that the participant decides. Without a cluster, the result is
+   * @param ledger - The ledger of a transaction that the participant decides. The result is
    *   undefined unless that is the participant's own ledger.
    */
   get(name: string, ledger?: string): Reply<Resource | undefined>;
@@ -104,32 +97,6 @@ export interface ResourceBranch {
   settle(outcome: Outcome): Reply<void>;
   /** Closes the connection without waiting. Unprepared work is rolled back. */
   abandon(): void;
-}
-
-export type KeyPrepared =
-  | "prepared"
-  /** A key has changed, or another transaction or attempt has locked it. This attempt has prepared nothing. */
-  | "conflict"
-  /** The key space has reached its quota. Nothing is prepared. */
-  | "full"
-  /** The ranges that the transaction has read have too many keys. Nothing is prepared. */
-  | "tooLarge"
-  /** The transaction names a lease that does not exist. Nothing is prepared. */
-  | "noLease"
-  /**
-   * The key-value store requires authentication, which the clients of distributed transactions cannot provide. Nothing
-   * is prepared.
-   */
-  | "restricted"
-  /** There was no answer: the transaction may be prepared or not. */
-  | "unknown";
-
-/**
- * A key space of the cluster as a participant. If a client repeats its request at another node, two coordinators may
- * prepare the same transaction. The `attempt` argument tells them apart.
- */
-export interface KeyResource<Work> extends Recoverable {
-  prepare(tx: TxId, attempt: string, work: Work): Reply<KeyPrepared>;
 }
 
 /** How long a participant may take to list its branches, or to answer an administrator's command. */

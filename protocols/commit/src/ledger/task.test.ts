@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { failure, resultNow, TestNode } from "./node.fixture.ts";
+import { failure, resultNow, TestInstance } from "./instance.fixture.ts";
 import { Future, start, type Task, together, wait } from "./task.ts";
 import { Timeout, withDeadline } from "./timers.ts";
 
@@ -23,9 +23,9 @@ test("tasks that run together have results in their order, and fail with the fir
 });
 
 test("a reply after the deadline does not replace the timeout", () => {
-  const [node, late] = [new TestNode(), new Future<number>()];
-  const limited = start(withDeadline(node, 500, wait(late)));
-  node.pass(500);
+  const [instance, late] = [new TestInstance(), new Future<number>()];
+  const limited = start(withDeadline(instance, 500, wait(late)));
+  instance.pass(500);
   late.resolve(1);
   assert.ok(resultNow(limited) instanceof Timeout);
 });

@@ -11,22 +11,6 @@ export interface Timers {
   after(ms: number, task: () => void): () => void;
 }
 
-export interface LedgerClock {
-  /** Milliseconds since 1970. The deadlines in transaction names are compared with this time. */
-  readonly nowMs: number;
-  readonly timers: Timers;
-}
-
-/** Without a cluster, each process judges deadlines by its own clock. */
-export function ownClock(timers: Timers): LedgerClock {
-  return {
-    timers,
-    get nowMs() {
-      return timers.wallMs();
-    },
-  };
-}
-
 export class Timeout extends Error {
   override readonly name = "Timeout";
 }

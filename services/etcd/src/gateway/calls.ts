@@ -36,16 +36,6 @@ const UNKNOWN: Readonly<Record<Extract<Outcome<never>, { type: "unknown" }>["rea
   failed: [Status.internal, "internal error"],
 };
 
-/**
- * The first pause before retrying a call whose keys are locked by a prepared transaction. It is short, because such
- * transactions usually end within one round trip between the nodes.
- */
-const LOCK_MS = 5;
-/**
- * How long a call waits for locks before it fails. A limit is needed because a transaction that has lost its
- * coordinator may hold its locks for long.
- */
-const LOCKED_CALL_MS = 7000;
 /** A linearizable read counts as slow after this time, as in etcd. */
 const SLOW_READ_MS = 500;
 
@@ -77,19 +67,17 @@ export class Calls {
   /**
    * Executes a command on behalf of the call's user. `onResult` is called unless the call has ended or the command was
    * rejected.
-   * @param waitedMs - Time that the call has waited for locks so far.
    * @param onLate - Receives the result if the call has already ended.
    */
   execute(
     call: ServerCall,
     command: Uint8Array,
     onResult: (result: EtcdResult) => void,
-    waitedMs: number = 0,
     onLate?: (result: EtcdResult) => void,
   ): void {
     // A command that cleans up after an ended call waits in the group, because the waiting room would drop it.
     if (this.room.mustWait(true) && !call.done) {
-      return this.room.hold(call, true, command.length, () => this.execute(call, command, onResult, waitedMs, onLate));
+      return this.room.hold(call, true, command.length, () => this.execute(call, command, onResult, onLate));
     }
     const isRenewal = command[0] === TAG.leaseKeepAlive;
     const caller = this.callers.of(call, isRenewal);
@@ -105,13 +93,9 @@ export class Calls {
       if (call.done) return outcome.type === "done" ? onLate?.(outcome.result) : undefined;
       if (outcome.type !== "done") return finish(call, outcome);
       const { result } = outcome;
-      const again = (ms: number): void => this.execute(call, command, onResult, ms, onLate);
       if (result.type !== "error") return onResult(result);
       if (result.message === FAILURES.resultLost.message) return fail(call, result);
-      if (result.message === FAILURES.locked.message) {
-        return afterLock(call, waitedMs, again);
-      }
-      if (this.isOutdated(call, caller, isRenewal)) return again(waitedMs);
+      if (this.isOutdated(call, caller, isRenewal)) return this.execute(call, command, onResult, onLate);
       fail(call, result);
     });
   }
@@ -120,21 +104,11 @@ export class Calls {
    * Performs a linearizable read: calls `onReadable` once the local store contains every write that was acknowledged
    * before now.
    * @param need - The permission that the call needs, or undefined if it needs none.
-   * @param isLocked - Whether the read has to wait for a prepared transaction.
    * @param bytes - The size of the request, if it can be large. It counts towards the limit for waiting calls.
    */
-  whenReadable(
-    call: ServerCall,
-    need: Need | undefined,
-    onReadable: () => void,
-    isLocked: () => boolean = () => false,
-    bytes: number = 0,
-    waitedMs: number = 0,
-  ): void {
+  whenReadable(call: ServerCall, need: Need | undefined, onReadable: () => void, bytes: number = 0): void {
     if (this.room.mustWait(true)) {
-      return this.room.hold(call, true, bytes, () =>
-        this.whenReadable(call, need, onReadable, isLocked, bytes, waitedMs),
-      );
+      return this.room.hold(call, true, bytes, () => this.whenReadable(call, need, onReadable, bytes));
     }
     const beganMs = this.clock.now();
     this.group.read("linearizable", (outcome) => {
@@ -142,8 +116,7 @@ export class Calls {
       if (outcome.type !== "done") this.failedReads++;
       if (call.done) return;
       if (outcome.type !== "done") return finish(call, outcome);
-      if (!isLocked()) return this.readNow(call, need, onReadable);
-      afterLock(call, waitedMs, (ms) => this.whenReadable(call, need, onReadable, isLocked, bytes, ms));
+      this.readNow(call, need, onReadable);
     });
   }
 
@@ -186,19 +159,6 @@ export class Calls {
     const now = this.callers.of(call, isRenewal);
     return !("type" in now) && now.authRevision > caller.authRevision;
   }
-}
-
-/**
- * Handles a call whose keys are locked by a prepared transaction. It retries the call after a pause, or fails it if the
- * call has waited too long.
- */
-function afterLock(call: ServerCall, waitedMs: number, again: (waitedMs: number) => void): void {
-  if (waitedMs >= LOCKED_CALL_MS) return fail(call, FAILURES.locked);
-  // The pauses grow, because each attempt of a write adds an entry to the log.
-  const pauseMs = LOCK_MS + waitedMs / 4;
-  setTimeout(() => {
-    if (!call.done) again(waitedMs + pauseMs);
-  }, pauseMs);
 }
 
 /** Ends a call with an error of the store. */

@@ -97,13 +97,8 @@ export class Capacity {
    * all see the same size.
    */
   get hasRoom(): boolean {
-    return this.hasRoomBeside(0);
-  }
-
-  /** Like {@link hasRoom}, but also counts `addedBytes` of pending commands that did not come from etcd clients. */
-  hasRoomBeside(addedBytes: number): boolean {
     const { store, calls } = this;
-    return calls.pendingBytes + addedBytes <= this.roomBytes && !store.alarms.has(ALARM.noSpace);
+    return calls.pendingBytes <= this.roomBytes && !store.alarms.has(ALARM.noSpace);
   }
 
   /** Names of the active alarms that make this member reject writes. */

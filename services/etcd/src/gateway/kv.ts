@@ -73,7 +73,7 @@ export class KvService {
     const isShort = request.rangeEnd === "";
     const answer = (): void => this.results.read(call, { open, isShort, isStreamed });
     if (request.serializable) return this.calls.readNow(call, need, answer);
-    this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request), message.length);
+    this.calls.whenReadable(call, need, answer, message.length);
   }
 
   private put(call: ServerCall, message: Buffer): void {
@@ -103,7 +103,7 @@ export class KvService {
       const answer = (): void => this.results.read(call, { open, isShort: false });
       const need: Need = (access) => access.txn(request);
       if (isSerializable(request)) return this.calls.readNow(call, need, answer);
-      return this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request), message.length);
+      return this.calls.whenReadable(call, need, answer, message.length);
     }
     if (canPut(request) && !this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     this.calls.execute(call, requestCommand("txn", message), (result) => {

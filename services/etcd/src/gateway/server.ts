@@ -169,11 +169,6 @@ export class EtcdServer {
     this.metrics = this.observe(registry, options, counts, memberList);
   }
 
-  /** Whether the store would exceed its quota with the pending writes and `addedBytes` more. */
-  isFull(addedBytes: number): boolean {
-    return !this.core.capacity.hasRoomBeside(addedBytes);
-  }
-
   /** The active alarms that make this member reject writes: `NOSPACE`, `CORRUPT`. */
   get alarms(): readonly string[] {
     return this.core.capacity.alarms;

@@ -9,9 +9,12 @@ import { type Codec, decodes, list, MalformedInput, Reader, struct, text, uint, 
 import { type AlarmChange, alarmChangeCodec } from "./alarms.ts";
 import type { Caller } from "./auth/access.ts";
 import { type AuthChange, authChangeCodec } from "./auth/auth-changes.ts";
-import { preparedCodec, type PreparedWork } from "./prepared.ts";
 
-/** The first byte of each kind of command. The tags are stored on disk, so add new ones and never renumber them. */
+/**
+ * The first byte of each kind of command. The tags are stored on disk, so add new ones and never renumber them. The tags
+ * 9 and 10 are reserved: earlier builds prepared and settled distributed transactions with them. A member that finds
+ * such a command in its log halts, as for any command that {@link versionOf} does not know.
+ */
 export const TAG = {
   put: 1,
   deleteRange: 2,
@@ -21,8 +24,6 @@ export const TAG = {
   leaseRevoke: 6,
   leaseExpire: 7,
   leaseKeepAlive: 8,
-  prepare: 9,
-  settle: 10,
   auth: 11,
   as: 12,
   alarm: 13,
@@ -36,7 +37,6 @@ const DATA_TAGS: ReadonlySet<number | undefined> = new Set([
   TAG.compact,
   TAG.leaseGrant,
   TAG.leaseRevoke,
-  TAG.prepare,
 ]);
 
 /** Whether a command of a client reads or writes keys or leases. */
@@ -65,20 +65,6 @@ export const leaseExpiry: Codec<LeaseExpiry> = struct<LeaseExpiry>({
   leases: list(struct({ id: text, renewals: uint })),
 });
 
-/** Builds the command that prepares this key space's part of an atomic transaction. */
-export function prepareCommand(work: PreparedWork): Uint8Array {
-  return command(TAG.prepare, preparedCodec, work);
-}
-
-/** The command that commits or aborts a prepared transaction. */
-export interface Settlement {
-  readonly tx: string;
-  /** The id of the commit request (attempt) that succeeded, or "" if the transaction was aborted. */
-  readonly committed: string;
-}
-
-export const settlement: Codec<Settlement> = struct<Settlement>({ tx: text, committed: text });
-
 /**
  * Encodes the user on whose behalf a command runs. In the log it comes after the tag `as`, and before the command
  * itself.
@@ -92,8 +78,6 @@ export const callerCodec: Codec<Caller> = struct<Caller>({ user: text, authRevis
 const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
   [TAG.leaseExpire, leaseExpiry],
   [TAG.leaseKeepAlive, text],
-  [TAG.prepare, preparedCodec],
-  [TAG.settle, settlement],
   [TAG.auth, authChangeCodec],
   [TAG.alarm, alarmChangeCodec],
   [TAG.autoCompact, uint],
@@ -114,10 +98,6 @@ export function versionOf(command: Uint8Array): number | undefined {
   }
   const request = reader.take(reader.left);
   return request[0] === TAG.as ? undefined : versionOf(request);
-}
-
-export function settleCommand(tx: string, committed: string): Uint8Array {
-  return command(TAG.settle, settlement, { tx, committed });
 }
 
 export function authCommand(change: AuthChange): Uint8Array {

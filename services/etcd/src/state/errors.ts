@@ -47,7 +47,6 @@ export type FailureName =
   | "leaseExists"
   | "noSpace"
   | "corrupt"
-  | "locked"
   | "resultLost"
   | "authDisabled"
   | "emptyUser"
@@ -84,7 +83,6 @@ export const FAILURES: Readonly<Record<FailureName, Failure>> = {
   leaseExists: failure(PRECONDITION, "lease already exists"),
   noSpace: failure(EXHAUSTED, "mvcc: database space exceeded"),
   corrupt: failure(DATA_LOSS, "corrupt cluster"),
-  locked: failure(UNAVAILABLE, "a key is locked by a prepared transaction"),
   resultLost: failure(UNAVAILABLE, "request timed out"),
   authDisabled: failure(PRECONDITION, "authentication is not enabled"),
   emptyUser: failure(INVALID, "user name is empty"),

@@ -1,6 +1,6 @@
 /**
- * All of the store's data: the keys with their history, and the tables of leases, prepared transactions, users and
- * alarms. It implements puts and deletions, but knows nothing of requests, errors and responses.
+ * All of the store's data: the keys with their history, and the tables of leases, users and alarms.
+ * It implements puts and deletions, but knows nothing of requests, errors and responses.
  *
  * The change log holds every change. The key table finds a key's newest change, and the tree finds the keys in a range.
  * Large values are on disk. All changes of one command get the same revision, which {@link Keyspace.commit} makes the
@@ -17,7 +17,6 @@ import { hashBytes, hashText, mix } from "./checksum.ts";
 import { type KeyId, KeyTable } from "./key-table.ts";
 import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type LogPosition } from "./log.ts";
-import { PreparedTable } from "./prepared.ts";
 import { type Change, STEP_COST } from "./segment.ts";
 import { KeyTree } from "./tree.ts";
 
@@ -43,7 +42,6 @@ export class Keyspace {
   /** The ordered index of the same keys, for ranges and counts. */
   readonly tree: KeyTree = new KeyTree(this.keys);
   readonly leases: LeaseTable = new LeaseTable();
-  readonly prepared: PreparedTable = new PreparedTable();
   readonly auth: AuthTable = new AuthTable();
   readonly alarms: AlarmTable = new AlarmTable();
   /** Sum of the hashes of the newest changes of all existing keys. */
@@ -229,7 +227,6 @@ export class Keyspace {
     hash = mix(hash, this.compactRevision);
     hash = mix(hash, this.tree.live);
     hash = mix(hash, this.leases.hash);
-    if (this.prepared.size > 0) hash = mix(hash, this.prepared.digest());
     for (const more of [this.auth.digest(), this.alarms.digest()]) {
       if (more !== 0) hash = mix(hash, more);
     }

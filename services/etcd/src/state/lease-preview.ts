@@ -80,9 +80,6 @@ export class LeasePreview implements Preview<EtcdResult> {
       case TAG.txn:
         if (hasUsers) this.attachAll(readTxn(command, 1, length), caller);
         break;
-      case TAG.settle:
-        this.hasEnded = hasUsers;
-        break;
       case TAG.auth:
       case TAG.alarm:
         this.hasEnded = true;

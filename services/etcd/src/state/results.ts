@@ -66,8 +66,8 @@ export type EtcdResult =
       readonly expired: readonly string[];
     }
   /**
-   * `prepared` is false if the transaction was refused, for example because a key has changed since it was read, or is
-   * locked.
+   * No command has these two results any more. A snapshot of an earlier build may still hold them among the results of its
+   * last commands, so they must stay readable.
    */
   | { readonly type: "prepare"; readonly revision: number; readonly prepared: boolean }
   | { readonly type: "settle"; readonly revision: number }

@@ -9,7 +9,7 @@ export interface StoreSizes {
   readonly leases: number;
   /** Size of existing keys and values. */
   readonly live: number;
-  /** Estimated memory for keys, leases and prepared transactions in the heap of the process. */
+  /** Estimated memory for keys and leases in the heap of the process. */
   readonly heap: number;
   /** Estimated memory for all versions of all keys, including `heap`. */
   readonly memory: number;
@@ -22,8 +22,8 @@ export interface StoreSizes {
 
 /** Computes the sizes. This is cheap, because it reads only counters. */
 export function sizesOf(keyspace: Keyspace): StoreSizes {
-  const { tree, keys, leases, log, liveBytes, prepared, values } = keyspace;
-  const heap = tree.footprint + leases.footprint + prepared.footprint;
+  const { tree, keys, leases, log, liveBytes, values } = keyspace;
+  const heap = tree.footprint + leases.footprint;
   const total = log.footprint + keys.footprint + heap + log.storedBytes;
   const memory = values.file === undefined ? total : total - log.storedBytes;
   const historyTotal = log.supersededFootprint + log.supersededBytes;

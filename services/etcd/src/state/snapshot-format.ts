@@ -8,7 +8,6 @@
 import { PADDING, type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
 import {
   type Codec,
-  decode,
   demand,
   list,
   MalformedInput,
@@ -24,14 +23,15 @@ import { type Alarm, alarmsCodec } from "./alarms.ts";
 import { type AuthState, authStateCodec } from "./auth/auth-table.ts";
 import { Keyspace } from "./keyspace.ts";
 import { type Lease } from "./leases.ts";
-import { preparedCodec, type PreparedWork } from "./prepared.ts";
 import { Segment } from "./segment.ts";
 import { columnsCodec, float64s } from "./segment-format.ts";
 import { LEAF_KEYS } from "./tree.ts";
 
 const FORMAT = 1;
-/** Kinds of rows. They are stored on disks, so never renumber them. Kind 3 is retired. */
-const KIND = { leases: 2, prepared: 5, auth: 6, alarms: 7, segment: 8, keys: 9 } as const;
+/** Kinds of rows. They are stored on disks, so never renumber them. Kinds 3 and 5 are reserved. */
+const KIND = { leases: 2, auth: 6, alarms: 7, segment: 8, keys: 9 } as const;
+/** In rows of this kind, earlier builds stored the keys that a distributed transaction had prepared. */
+const PREPARED_KIND = 5;
 
 /** Number of keys that are examined to write one row of the snapshot's key index. */
 const KEYS_PER_ROW = 64 * LEAF_KEYS;
@@ -56,14 +56,13 @@ interface Totals {
 
 const totalsCodec: Codec<Totals> = struct<Totals>({ changes: uint, digest: uint });
 
-/** Writes the leases of a store, then prepared transactions, then users and roles, then the segments, then the keys. */
+/** Writes the leases of a store, then users and roles, then the segments, then the keys. */
 export class KeyspaceRows implements RowSource {
   readonly format: number = FORMAT;
   private readonly keyspace: Keyspace;
   private readonly revision: number;
   private readonly compactRevision: number;
   private readonly leases: readonly Lease[];
-  private readonly prepared: PreparedWork[];
   /** The users and roles that remain to be written. It is `undefined` once they are written, or if there are none. */
   private auth: AuthState | undefined;
   /** The alarms that remain to be written. */
@@ -80,7 +79,6 @@ export class KeyspaceRows implements RowSource {
     this.revision = keyspace.revision;
     this.compactRevision = keyspace.compactRevision;
     this.leases = keyspace.leases.list();
-    this.prepared = [...keyspace.prepared.list()];
     this.auth = keyspace.auth.digest() === 0 ? undefined : keyspace.auth.state;
     this.alarms = keyspace.alarms.all;
     this.digest = keyspace.digest();
@@ -99,11 +97,6 @@ export class KeyspaceRows implements RowSource {
       leasesCodec.write(writer, this.leases.slice(this.nextLease, end));
       this.nextLease = end;
       return KIND.leases;
-    }
-    const work = this.prepared.pop();
-    if (work !== undefined) {
-      preparedCodec.write(writer, work);
-      return KIND.prepared;
     }
     if (this.auth !== undefined) {
       authStateCodec.write(writer, this.auth);
@@ -188,10 +181,10 @@ export class KeyspaceReader implements RowSink {
   readRow(kind: number, reader: Reader): void {
     if (kind === KIND.segment) return this.readSegment(reader);
     if (kind === KIND.keys) return this.readKeys(reader);
-    if (kind === KIND.prepared) {
-      // Copy the row, because the decoded values are views of a buffer that is overwritten later.
-      const work = reader.take(reader.left).slice();
-      return this.keyspace.prepared.add(decode(preparedCodec, work));
+    if (kind === PREPARED_KIND) {
+      throw new MalformedInput(
+        "the snapshot has a prepared distributed transaction, which this release cannot end: run the release that wrote it, end the transaction with quorate tx resolve, and restore a new backup",
+      );
     }
     if (kind === KIND.auth) return this.keyspace.auth.restore(authStateCodec.read(reader));
     if (kind === KIND.alarms) {

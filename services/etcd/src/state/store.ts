@@ -41,7 +41,7 @@ import { authChangeCodec } from "./auth/auth-changes.ts";
 import { type Accounts } from "./auth/auth-table.ts";
 import { refuseCommand, splitCaller } from "./auth/guard.ts";
 import { checkDeleteRange, checkLeaseTtl, checkPut, checkRange, checkTxn, isReadOnly } from "./check.ts";
-import { isAboutData, type LeaseExpiry, leaseExpiry, settlement, TAG, versionOf } from "./commands.ts";
+import { isAboutData, type LeaseExpiry, leaseExpiry, TAG, versionOf } from "./commands.ts";
 import { Sweeper } from "./compaction.ts";
 import { failing, type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
@@ -49,12 +49,9 @@ import { KeyspaceReader, KeyspaceRows } from "./snapshot-format.ts";
 import { Keyspace } from "./keyspace.ts";
 import { LeasePreview } from "./lease-preview.ts";
 import { type Lease } from "./leases.ts";
-import { isRangeLocked, isTxnLocked } from "./locked.ts";
 import { OperationCounts } from "./operation-counts.ts";
 import { deleteRange, put, refuseLease, refusePut, revoke } from "./operations.ts";
 import { Pin } from "./pin.ts";
-import { preparedCodec } from "./prepared.ts";
-import { endPrepared, prepare } from "./preparing.ts";
 import { checkRevision, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
 import { listOf, Room } from "./selection.ts";
@@ -174,12 +171,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.transact(request);
   }
 
-  /** Whether a linearizable read has to wait until prepared transactions have ended. */
-  isLocked(request: RangeRequest | TxnRequest): boolean {
-    const { keyspace } = this;
-    return "key" in request ? isRangeLocked(keyspace, request) : isTxnLocked(keyspace.prepared, request);
-  }
-
   /** Users and roles. */
   get accounts(): Accounts {
     return this.keyspace.auth;
@@ -193,16 +184,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** Returns the permission checks for a caller. */
   accessOf(caller: Caller): Access {
     return new Access(this.keyspace.auth, this.keyspace.leases, caller);
-  }
-
-  /** Estimated memory of the prepared transactions, in bytes. */
-  get preparedBytes(): number {
-    return this.keyspace.prepared.footprint;
-  }
-
-  /** The ids of the atomic transactions that are prepared here. */
-  get prepared(): readonly string[] {
-    return this.keyspace.prepared.list().map(({ tx }) => tx);
   }
 
   lease(id: string): LeaseInfo | undefined {
@@ -368,7 +349,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       case TAG.put: {
         const request = readPut(command, 1, command.length);
         const refused = checkPut(request) ?? refuseInOrder(keyspace, request);
-        if (keyspace.prepared.blocksWrite(request.key)) return FAILURES.locked;
         if (refused !== undefined) return refused;
         const result = put(keyspace, request);
         this.operations.addPut(request);
@@ -379,7 +359,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         const request = readDeleteRange(command, 1, command.length);
         const refused = checkDeleteRange(request);
         if (refused !== undefined) return refused;
-        if (keyspace.prepared.blocksWrite(request.key, request.rangeEnd)) return FAILURES.locked;
         this.operations.add(0, 1, request.prevKv ? 1 : 0);
         return Slices.begin(this.commit(deleteRange(keyspace, request)));
       }
@@ -387,22 +366,12 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         const request = readTxn(command, 1, command.length);
         const refused = checkTxn(request, Infinity);
         if (refused !== undefined) return refused;
-        if (isTxnLocked(keyspace.prepared, request)) return FAILURES.locked;
         return Slices.begin(this.commit(this.transact(request)));
       }
       case TAG.compact:
         return this.compact(readCompaction(command, 1, command.length).revision);
       case TAG.autoCompact:
         return this.compact(decode(uint, command.subarray(1)));
-      case TAG.prepare: {
-        const prepared = prepare(keyspace, decode(preparedCodec, command.subarray(1)));
-        return { type: "prepare", revision: keyspace.revision, prepared };
-      }
-      case TAG.settle: {
-        const { tx, committed } = decode(settlement, command.subarray(1));
-        endPrepared(keyspace, tx, committed);
-        return { type: "settle", revision: keyspace.revision };
-      }
       case TAG.auth: {
         const refused = keyspace.auth.apply(decode(authChangeCodec, command.subarray(1)));
         return refused ?? { type: "auth", revision: keyspace.revision };
@@ -447,7 +416,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       case TAG.leaseRevoke: {
         const lease = leases.get(readLeaseRevoke(command, 1, command.length).id);
         if (lease === undefined) return FAILURES.leaseNotFound;
-        if (this.holdsLocked(lease)) return FAILURES.locked;
         return Slices.begin(this.revoke(lease));
       }
       case TAG.leaseExpire: {
@@ -491,23 +459,12 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     for (const { id, renewals } of due) {
       const lease = keyspace.leases.get(id);
       if (lease === undefined || lease.renewals !== renewals) continue;
-      // Skip a lease that a prepared transaction needs. The leader will propose its expiry again.
-      if (this.holdsLocked(lease)) continue;
       yield* revoke(keyspace, lease);
       expired.push(id);
       this.operations.leases.revoked++;
       this.operations.leases.expired++;
     }
     return { type: "leaseExpire", revision: keyspace.revision, expired };
-  }
-
-  /**
-   * Whether a prepared transaction has locked a key that is attached to the lease, or will attach a key to the lease.
-   */
-  private holdsLocked(lease: Lease): boolean {
-    const { prepared } = this.keyspace;
-    if (prepared.size === 0) return false;
-    return prepared.needsLease(lease.id) || [...lease.keys].some((key) => prepared.blocksWrite(key));
   }
 }
 

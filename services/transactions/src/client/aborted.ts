@@ -17,45 +17,19 @@ export const HOOK_ADVICE = "an ORM's transaction hook must use only its own data
  * stored.
  */
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
-const REASONS: Readonly<Record<string, (by: string) => string>> = {
-  conflict: (by) => `another transaction has changed or locked a key of ${by}: ${AGAIN}, or pass retry: true`,
-  full: (by) => `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
-  tooLarge: (by) => `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
-  noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
-  restricted: (by) => `${by} has authentication enabled, and transactions have no user: use a key space without it`,
-  lost: (by) => `the connection to ${by} was lost: check that it runs, then ${AGAIN}`,
-  unavailable: () => `the cluster could not answer in time: check quorate status, then ${LONGER}`,
-  aborted: () => `recovery or an administrator aborted it: ${AGAIN}`,
-  expired: () => `its deadline passed before it could commit: ${LONGER}`,
-  foreign: () => "the nodes belong to another cluster now: run it again",
-  unknownParticipant: (by) => `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
-};
-const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
-/** The error of a run that was rolled back at all participants. Its `code` is `aborted`. */
-export class TransactionAborted extends QuorateError {
-  override readonly name = "TransactionAborted";
-  /** The name of the last attempt. */
-  readonly tx: TxId;
-  /** Why it was aborted, such as `conflict` or `expired`. */
-  readonly reason: string;
-  /** Whether the same work may commit in another attempt. */
-  readonly isTemporary: boolean;
-
-  /**
-   * @param by - The participant or key space that caused it, if there is one.
-   * @internal
-   */
-  constructor(tx: TxId, reason: string, by: string) {
-    super("aborted", `${OUTCOME}: ${REASONS[reason]?.(by) ?? reason}`);
-    this.tx = tx;
-    this.reason = reason;
-    this.isTemporary = TEMPORARY.has(reason);
+/**
+ * The error of a run that lost the connection to its deciding database at the commit, and is known to have been rolled
+ * back. Its `code` is `aborted`.
+ */
+export class LostCommit extends QuorateError {
+  constructor(decider: string) {
+    super("aborted", `${OUTCOME}: the connection to ${decider} was lost: check that it runs, then ${AGAIN}`);
   }
 }
 
 /**
- * The error of a run whose deciding database or cluster stopped answering during the commit. Either everything is
+ * The error of a run whose deciding database stopped answering during the commit. Either everything is
  * committed or nothing is. Its `code` is `unavailable`, and its `outcome` is `unknown`.
  * @example
  * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));

@@ -2,11 +2,10 @@
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 
 import { QuorateError } from "@quorate/calls";
-import { JsonClient } from "@quorate/calls/node";
 import { until } from "@quorate/testkit/wait";
 
 import { startAccounts, transfer } from "../accounts.fixture.ts";
@@ -17,23 +16,12 @@ const REASON = new Error("the user has left");
 const CANCELLED = { code: "cancelled", outcome: "never", cause: REASON };
 const FOREVER = new Promise<never>(() => {});
 
-/** Calls `hook` before each request to a node. The request waits for the hook, and fails if the hook does. */
-function beforeRequests(t: TestContext, hook: (path: string) => unknown): void {
-  const send = Reflect.get(JsonClient.prototype, "send");
-  t.mock.method(JsonClient.prototype, "send", async function (this: JsonClient, ...args: Parameters<typeof send>) {
-    await hook(args[1]);
-    return send.apply(this, args);
-  });
-}
-
-test("run resolves to the result of its function, or to undefined if its key has committed before", async (t) => {
+test("run resolves to the result of its function", async (t) => {
   const { transactions } = await startAccounts(t);
   const { signal } = new AbortController();
   const work = () => transactions.run(() => Promise.resolve(7));
   assert.equal(await transactions.run(work, { signal }), 7);
   assert.equal(getEventListeners(signal, "abort").length, 0);
-  assert.equal(await transactions.run(work, { key: "a" }), 7);
-  assert.equal(await transactions.run(work, { key: "a" }), undefined);
 });
 
 test("a signal that aborts before the decision rolls back, even after the branches are prepared", async (t) => {
@@ -46,9 +34,9 @@ test("a signal that aborts before the decision rolls back, even after the branch
 });
 
 test("after the decision has been requested, run ignores its signal and reports the commit", async (t) => {
-  const { transactions, alice } = await startAccounts(t);
+  const { transactions, alice, memory } = await startAccounts(t);
   const abort = new AbortController();
-  beforeRequests(t, (path) => path.includes("commit") && abort.abort());
+  memory.beforeCommit = () => abort.abort();
   await transfer(transactions, { signal: abort.signal });
   assert.deepEqual([abort.signal.aborted, alice.balance], [true, 90]);
 });
@@ -65,21 +53,14 @@ test("the signal of a nested run cancels the outer one, even if its reason looks
   assert.equal(transactions.stats().retries, 0);
 });
 
-test("a signal ends each wait for a cluster that does not answer", async (t) => {
-  const { transactions, manager } = await startAccounts(t);
-  let abort = new AbortController();
-  const fresh = () => ({ signal: (abort = new AbortController()).signal, timeoutMs: 3_600_000 });
-  let silent = "/transactions";
-  beforeRequests(t, (path) => path.startsWith(silent) && (abort.abort(REASON), FOREVER));
-  await assert.rejects(transfer(transactions, fresh()), CANCELLED);
-  await assert.rejects(transfer(transactions, { ...fresh(), key: "a" }), CANCELLED);
-  await assert.rejects(transactions.outcome(manager.newTx(), fresh()), { ...CANCELLED, outcome: "unknown" });
-  await assert.rejects(transactions.outcome(manager.newTx(), { timeoutMs: 1 }), { code: "unavailable" });
-  silent = "/transactions/read";
-  await transactions.run(async (tx) => {
-    await assert.rejects(tx.keyspace("etcd").get("a", fresh()), CANCELLED);
-    await assert.rejects(tx.keyspace("etcd").list("a", { timeoutMs: 1 }), { code: "unavailable" });
-  });
+test("a signal ends the wait for the outcome from a database that does not answer", async (t) => {
+  const { transactions, memory } = await startAccounts(t);
+  const { tx } = await transfer(transactions);
+  const abort = new AbortController();
+  memory.decide = () => (abort.abort(REASON), FOREVER);
+  const options = { signal: abort.signal, timeoutMs: 3_600_000 };
+  await assert.rejects(transactions.outcome(tx, options), { ...CANCELLED, outcome: "unknown" });
+  await assert.rejects(transactions.outcome(tx, { timeoutMs: 1 }), { code: "unavailable" });
 });
 
 test("after its timeout, close rolls back a run that is still working", async (t) => {
@@ -93,9 +74,10 @@ test("after its timeout, close rolls back a run that is still working", async (t
 });
 
 test("a commit without an answer rejects with the name under which its outcome can be asked for", async (t) => {
-  const { transactions, manager } = await startAccounts(t);
-  const closing = new Transactions({ endpoints: [manager.endpoint] });
-  beforeRequests(t, (path) => path.includes("commit") && closing.close({ timeoutMs: 0 }).then(() => FOREVER));
+  const { transactions, memory, open } = await startAccounts(t);
+  const closing = open();
+  t.mock.method(memory, "decide", () => FOREVER, { times: 1 });
+  memory.beforeCommit = () => closing.close({ timeoutMs: 0 }).then(() => FOREVER);
   const error: unknown = await transfer(closing, { timeoutMs: 3_600_000 }).catch((each: unknown) => each);
   assert.ok(error instanceof OutcomeUnknown && error instanceof QuorateError);
   assert.deepEqual([error.code, error.outcome, closing.stats().unknown], ["unavailable", "unknown", 1]);
@@ -109,12 +91,11 @@ test("a participant that fails to prepare causes a QuorateError", async (t) => {
 });
 
 test("what goes wrong after the commit is logged, and run resolves", async (t) => {
-  const { manager, bob } = await startAccounts(t);
+  const { open, bob } = await startAccounts(t);
   const lines: { pending?: unknown; err?: unknown }[] = [];
-  const transactions = new Transactions({ endpoints: [manager.endpoint], logger: collecting(lines) });
-  t.after(() => transactions.close());
+  const transactions = open({ logger: collecting(lines) });
   await transactions.run(async (tx) => {
-    bob.stuck = tx.id;
+    bob.stuck = `${tx.id}.memory`;
     await tx.http("bob").add(1);
     tx.afterCommit(() => Promise.reject(REASON));
   });
@@ -131,12 +112,11 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
     { participants: { Shop: url } },
     { participants: { shop: "db/shop" } },
     { participants: { shop: { url, password: "x" } } },
-    { participants: { shop: url }, tls: {} },
-    { endpoints: "node:1" },
-    { endpoints: ["node:1"], retry: 3 },
-    { endpoints: ["node:1"], tls: { certificate: "" } },
-    { endpoints: ["node:1"], connections: "5" },
-    { endpoints: ["node:1"], logger: {} },
+    {},
+    { participants: { shop: url }, endpoints: ["node:1"] },
+    { participants: { shop: url }, retry: 3 },
+    { participants: { shop: url }, connections: "5" },
+    { participants: { shop: url }, logger: {} },
   ]) {
     assert.throws(() => new Transactions(options as never), TypeError, JSON.stringify(options));
   }
@@ -151,11 +131,7 @@ test("a caller's mistake is a TypeError or a RangeError", async (t) => {
   );
   await assert.rejects(transactions.outcome(7 as never), TypeError);
   await assert.rejects(transactions.close({ timeoutMs: -1 }), RangeError);
-  await transactions.run(async (tx) => {
-    const keys = tx.keyspace("etcd");
-    await assert.rejects(keys.get(7 as never), TypeError);
-    await assert.rejects(keys.put("a", [1] as never), TypeError);
-    await assert.rejects(keys.put("a", "1", { ttlMs: 1 } as never), TypeError);
+  await transactions.run(async () => {
     await assert.rejects(
       transactions.run(() => FOREVER, { isolation: "snapshot" as never }),
       RangeError,

@@ -1,4 +1,4 @@
-/** What a real deployment needs: restricted roles, short-lived passwords, quick recovery, monitoring, and no cluster. */
+/** What a real deployment needs: restricted roles, short-lived passwords, quick recovery, and monitoring. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -21,8 +21,8 @@ const HOUR_MS = 3_600_000;
 const { a, m } = addresses;
 let lastId = 0;
 
-function open(t: TestContext, options: TransactionsOptions<Record<string, string>>): PooledClient {
-  const transactions = new PooledClient(options.participants!, { retry: true, ...options });
+function open(t: TestContext, { participants, ...options }: TransactionsOptions<Record<string, string>>): PooledClient {
+  const transactions = new PooledClient(participants, { retry: true, ...options });
   t.after(() => transactions.close());
   return transactions;
 }
@@ -49,8 +49,8 @@ async function prepare(t: TestContext, decider: "a" | "m") {
   }
   const refuse = () => assert.fail("a database decides");
   const commit = new Commit(
-    { id, key: "", decidedBy: decider, deadlineMs: performance.now() + HOUR_MS, branches, hasKeys: false },
-    { timers: systemTimers, participants, begin: refuse, commit: refuse, abort: refuse },
+    { id, hasKey: false, decidedBy: decider, deadlineMs: performance.now() + HOUR_MS, branches },
+    { timers: systemTimers, participants, begin: refuse, ledgerOf: refuse },
   );
   // The prepares last until the deciding branch has taken its claim, as those of a slow client do.
   const observer = directory.connect(1, true);
@@ -145,23 +145,6 @@ test("the counters tell commits, aborts and retries apart", async (t) => {
   assert.match(transactions.metrics(), /^quorate_tx_retries_total 2$/m);
 });
 
-test("while the cluster is down, a run that writes to one database commits, and one that writes to two does not", async (t) => {
-  const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"] });
-  for (const name of ["a", "m"]) {
-    const { tx } = await transactions.commit(
-      async (each) => {
-        await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
-        await insertInto(name)(each);
-      },
-      { with: { m: { accessMode: name === "m" ? "read write" : "read only" } } },
-    );
-    assert.equal(await transactions.outcome(tx), "committed");
-  }
-  const first = lastId + 1;
-  await assert.rejects(transactions.run(insertInto("a", "m"), { timeoutMs: 1000 }));
-  assert.deepEqual(await administer("postgres", "a", `SELECT FROM items WHERE id >= ${first}`), []);
-});
-
 // This test comes last, because it drops the tables of `a`.
 test("a branch whose deciding database has lost our tables is reported, and stays prepared", async (t) => {
   const { tx, kill } = await prepare(t, "a");
@@ -178,17 +161,4 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   const administration = new Administration({ a, m });
   t.after(() => administration.close());
   assert.equal((await administration.list()).transactions.find((each) => each.tx === tx)?.state, "undecidable");
-});
-
-test("while the cluster is down, a run without retry calls its function only if it opens one database", async (t) => {
-  const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"], retry: false });
-  await transactions.run(insertInto("a"), { using: ["a"] });
-  await assert.rejects(
-    transactions.run(() => assert.fail(), { timeoutMs: 1000 }),
-    /no node answers/,
-  );
-  await assert.rejects(
-    transactions.run((tx) => tx.keyspace("etcd").get("k"), { using: ["a"] }),
-    /cluster could not answer/,
-  );
 });

@@ -1,4 +1,4 @@
-export { OutcomeUnknown, TransactionAborted } from "./aborted.ts";
+export { OutcomeUnknown } from "./aborted.ts";
 export {
   fromDrizzle,
   fromKnex,
@@ -12,7 +12,6 @@ export {
   type SqlTransactionOptions,
 } from "../enlist/adapters.ts";
 export type { Orm } from "../enlist/orm.ts";
-export type { KeyspaceWork, KeyspacePutOptions } from "./keyspace-work.ts";
 export type { ParticipantAddress } from "../participants/directory.ts";
 export type { ParticipantHealth } from "@quorate/commit/ledger";
 export type { TransactionRunOptions } from "./run.ts";

@@ -2,8 +2,8 @@
  * The read-only vote (Mohan, Lindsay and Obermarck, _Transaction management in the R* distributed database management
  * system_, 1986): a branch that has written nothing takes no part in the commit.
  *
- * Such a branch still ends only after the others, for two reasons. It must hold its locks until the key spaces have
- * validated their reads. And any notifications that it has queued must be sent only if the transaction commits.
+ * Such a branch still ends only after the others, for two reasons. Its locks may guard what the others
+ * have written. And any notifications that it has queued must be sent only if the transaction commits.
  */
 
 import type { Outcome } from "@quorate/commit";

@@ -5,20 +5,18 @@
 
 import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
+import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, parseTxId, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import type { OptionsOf } from "../enlist/orm.ts";
-import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
-import { explained, HOOK_ADVICE, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
+import { explained, HOOK_ADVICE, LostCommit, OutcomeUnknown, ownFailure, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
-import type { Begun, Coordination, Plan } from "./coordination.ts";
-import { BadRequest } from "./ledger-client.ts";
+import type { Coordinator, Plan } from "./coordinator.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
 import type { Stop } from "./stop.ts";
@@ -50,14 +48,12 @@ export interface TransactionRunOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
+   * Idempotency key: of all runs with the same key within a day, at most one commits. The first
    * database in `participants` stores the keys.
    */
   readonly key?: string | undefined;
   /**
-   * The database that stores the commit decision, and so needs no prepared transactions. If it is in `participants`,
-   * the run works while a cluster is down. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
-   * Default: the cluster, or else a suitable database.
+   * The database that stores the commit decision, and so needs no prepared transactions. Default: a suitable database.
    */
   readonly decidedBy?: string | undefined;
   /**
@@ -78,6 +74,7 @@ export interface Committed<T> {
 
 /** What all runs of one client share. */
 export interface RunContext {
+  readonly coordinator: Coordinator;
   readonly contention: Contention;
   readonly counts: RunCounts;
   readonly logger: Log;
@@ -116,14 +113,6 @@ const RUN_OPTIONS: OptionNames<TransactionRunOptions & OrmOptions> = {
 /** @internal */
 export class Run<T> {
   private readonly job: Job<T>;
-  private readonly configured: Coordination;
-  /**
-   * Coordinates the current attempt. It differs from `configured` if the cluster did not answer, and the attempt
-   * therefore runs without it.
-   */
-  private coordination: Coordination;
-  /** Whether the run must wait for the cluster. With `retry`, it first tries whether the work can do without. */
-  private needsCluster: boolean;
   private readonly context: RunContext;
   private readonly contender: Contender;
   private readonly level: BranchLimits["level"];
@@ -136,18 +125,10 @@ export class Run<T> {
   private refusals = 0;
 
   /** @param options - Checked options. */
-  constructor(
-    job: Job<T>,
-    options: TransactionRunOptions,
-    stop: Stop,
-    coordination: Coordination,
-    context: RunContext,
-  ) {
+  constructor(job: Job<T>, options: TransactionRunOptions, stop: Stop, context: RunContext) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
     this.job = job;
-    this.needsCluster = !job.mayRepeat && job.orms.length !== 1 && decidedBy === undefined;
     this.level = isolation && "SERIALIZABLE";
-    this.coordination = this.configured = coordination;
     this.context = context;
     this.contender = new Contender(context.contention);
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, stop };
@@ -220,9 +201,8 @@ export class Run<T> {
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
         if (other !== undefined) return other;
-        const mayRetry = await waitFor(this.mayRetry(error, progress), { signal }, "no answer").finally(() =>
-          signal.throwIfAborted(),
-        );
+        signal.throwIfAborted();
+        const mayRetry = this.mayRetry(error, progress);
         // A pool may be full of dead connections although its database is healthy. Each attempt removes only one, so we
         // back off linearly here instead of exponentially. Some backoff is still needed, because a pooler whose database
         // is down also hands out connections that fail at once.
@@ -242,7 +222,7 @@ export class Run<T> {
   private async earlierResult(deadlineMs: number): Promise<Committed<T> | undefined> {
     const { key, stop } = this.plan;
     if (key === "") return undefined;
-    const asked = this.coordination.committedWith({ ...this.plan, deadlineMs });
+    const asked = this.context.coordinator.committedWith({ ...this.plan, deadlineMs });
     const tx = await waitFor(asked, { signal: stop.signal }, "no answer");
     return tx === undefined ? undefined : { tx, value: undefined, pending: [] };
   }
@@ -250,11 +230,11 @@ export class Run<T> {
   private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
     const { contender, level, plan } = this;
     const { deadlineMs, stop } = plan;
-    const starting = this.begin();
-    const { name, readKeys } =
+    const { coordinator } = this.context;
+    const starting = coordinator.begin(plan);
+    const { name } =
       starting instanceof Promise ? await waitFor(starting, { signal: stop.signal }, "no answer") : starting;
-    const { coordination } = this;
-    const { participants } = coordination;
+    const { participants } = coordinator;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may retry.
     const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
@@ -263,12 +243,11 @@ export class Run<T> {
     // would keep the whole attempt in memory until the next full garbage collection.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
-    const refresh = (tx: Transaction) => coordination.refresh(tx, undefined, undefined, plan);
     const onHookError = (err: unknown): void => {
       const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
       this.log("error", { tx: tx.id, err }, text);
     };
-    const options = { name, readKeys, participants, limits, contender, refresh, interrupt, onHookError };
+    const options = { name, participants, limits, contender, interrupt, onHookError };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
@@ -278,10 +257,8 @@ export class Run<T> {
         fail = reject;
         this.allWork(tx, progress).then(resolve, reject);
       });
-      if (coordination !== this.configured && plan.decidedBy === undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx, progress.writers)).prepare();
-      const prepare = () => perform(preparing);
-      await inPhase("prepare", tx, () => coordination.prepare?.(prepare) ?? prepare());
+      await inPhase("prepare", tx, () => perform(preparing));
       // This is the last moment at which the client may roll back by itself.
       stop.check();
     } catch (error) {
@@ -320,20 +297,10 @@ export class Run<T> {
     await (hasCommitted ? ended : atMost(HOOKS_MS + Math.min(0, deadlineMs - performance.now()), ended));
   }
 
-  /** Chooses the coordinator of the next attempt, and starts the attempt there. */
-  private begin(): Begun | Promise<Begun> {
-    const { configured, plan } = this;
-    const beginAt = (standIn: Coordination | undefined) => {
-      plan.stop.check();
-      return (this.coordination = standIn ?? configured).begin(plan);
-    };
-    return (this.needsCluster ? undefined : configured.standIn?.(plan))?.then(beginAt) ?? beginAt(undefined);
-  }
-
   /** Runs the application's function and collects the votes. The attempt may be interrupted meanwhile. */
   private async allWork(tx: Transaction<T>, progress: Progress): Promise<T> {
     const value = await tx.perform();
-    const added = this.coordination.afterWork?.(tx, this.plan);
+    const added = this.context.coordinator.afterWork(tx, this.plan);
     if (added !== undefined) await added;
     tx.checkOpen();
     tx.endWork();
@@ -342,62 +309,39 @@ export class Run<T> {
     return value;
   }
 
-  /**
-   * Aborts an attempt that runs without the cluster, unless it commits in at most one database. A commit in several
-   * places would still be atomic, but the cluster could not recover it after a crash, and that recovery is why the
-   * application uses a cluster.
-   */
-  private async checkSingleDatabase(tx: Transaction): Promise<void> {
-    const branches = await Promise.all(tx.branches.values());
-    if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
-    this.needsCluster = true;
-    throw new TransactionAborted(tx.id, "unavailable", "");
-  }
-
   private newCommit(tx: Transaction, branches: Attempt["branches"] = tx.branches): Commit {
-    const { coordination, plan } = this;
-    const { id, decider: decidedBy, hasKeys } = tx;
-    const { timers } = this.context;
-    const { participants } = coordination;
+    const { timers, coordinator } = this.context;
+    const { key, deadlineMs } = this.plan;
+    const ledgers = coordinator.ledgersOf(tx);
     return new Commit(
-      { key: plan.key, deadlineMs: plan.deadlineMs, id, decidedBy, branches, hasKeys },
-      Object.assign(coordination.ledgerFor(tx, plan), {
+      { id: tx.id, decidedBy: tx.decider, hasKey: key !== "", deadlineMs, branches },
+      {
         timers,
-        participants,
-        begin: (name: string) => tx.begin(name),
-      }),
+        participants: coordinator.participants,
+        begin: (name) => tx.begin(name),
+        ledgerOf: (name) => ledgers.get(name),
+      },
     );
   }
 
-  /**
-   * Whether another attempt may succeed. It may need an updated list of participants, or another database to store the
-   * decision.
-   */
-  private async mayRetry(error: unknown, progress: Progress): Promise<boolean> {
-    const { coordination, plan } = this;
+  /** Whether another attempt may succeed. It may need another database to store the decision. */
+  private mayRetry(error: unknown, progress: Progress): boolean {
+    const { plan } = this;
     const { tx } = progress;
     // The signal of a nested run has aborted. Its reason may look like a lost connection, but is no cause to retry.
     if (hasCode(error, "cancelled")) return false;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
-    const isPassing =
-      error !== progress.tx?.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
-    // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
-    // cluster knows. Retry with the cluster.
-    if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
-      this.needsCluster = true;
-      return true;
-    }
+    const isPassing = error !== tx?.thrown && (error instanceof LostCommit || isTemporary(error));
     if (tx === undefined) return isPassing;
     // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
-    if (error !== progress.tx?.thrown && wasRefused(error)) return ++this.refusals === 1;
-    const decider = plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
-    if (decider !== undefined) {
-      this.plan = { ...plan, decidedBy: decider };
+    if (error !== tx.thrown && wasRefused(error)) return ++this.refusals === 1;
+    if (plan.decidedBy === undefined && error instanceof CannotPrepare) {
+      this.plan = { ...plan, decidedBy: error.participant };
       this.obstacle = error;
       return true;
     }
-    const wasOutdated = await coordination.refresh(tx, error, failedAt(error, progress), plan);
-    return isPassing || wasOutdated || tx.failedAt !== undefined;
+    const wasReplaced = this.context.coordinator.forgetAfter(error, failedAt(error, progress));
+    return isPassing || wasReplaced || tx.failedAt !== undefined;
   }
 
   private finalError(error: unknown, progress: Progress): unknown {
@@ -409,13 +353,16 @@ export class Run<T> {
     }
     if (hasCode(error, "cancelled")) return error;
     if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
-    if (this.coordination !== this.configured && tx?.hasUnknownName([]))
-      return new TransactionAborted(tx.id, "unavailable", "");
     // A TypeError before the work reports an option that does not fit the participants.
     const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
     const participant = failedAt(error, progress);
     const reported = isCallers ? error : ownFailure(error, participant);
-    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names, tx?.isLast);
+    return explained(
+      reported,
+      participant,
+      progress.awaited ?? this.context.coordinator.participants.names,
+      tx?.isLast,
+    );
   }
 }
 
@@ -453,13 +400,11 @@ function failedAt(error: unknown, { tx, commit }: Progress): string | undefined 
 
 /**
  * Converts the end of the commit protocol into the result of `run`.
- * @throws TransactionAborted
+ * @throws LostCommit
  */
 function resultOf<T>(ending: Ending, value: T): Committed<T> | OutcomeUnknown {
   const { type, tx } = ending;
   if (type === "committed") return { tx, value, pending: ending.pending };
-  if (type === "repeated") return { tx, value: undefined, pending: [] };
   if (type === "unknown") return new OutcomeUnknown(tx);
-  const { reason, by, cause } = ending;
-  throw new TransactionAborted(tx, cause instanceof BadRequest ? cause.message : reason, by);
+  throw new LostCommit(parseTxId(tx)!.decider!);
 }

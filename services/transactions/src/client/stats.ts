@@ -19,17 +19,14 @@ export interface TransactionStats extends Readonly<RunCounts> {
   readonly recovered: number;
   /**
    * A lower bound on how long the oldest in-doubt branch has held its locks, or 0 if there is no such branch. It covers
-   * the branches of all application instances, except those whose outcome a cluster decides.
+   * the branches of all application instances.
    */
   readonly oldestInDoubtMs: number;
   /** The state of each participant, by name. */
   readonly participants: Readonly<Record<string, ParticipantHealth>>;
 }
 
-/**
- * Formats the numbers for a `/metrics` route. The names have a different prefix than a Quorate node's metrics, because
- * a node may run in the same process.
- */
+/** Formats the numbers for a `/metrics` route. */
 export function prometheusText(stats: TransactionStats): string {
   const byParticipant = (field: keyof ParticipantHealth) =>
     Object.entries(stats.participants)

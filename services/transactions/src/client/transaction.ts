@@ -1,4 +1,4 @@
-/** One attempt at a transaction: its ORMs' transactions, its branches, and its work in key spaces. */
+/** One attempt at a transaction: its ORMs' transactions and its branches. */
 
 import { randomInt } from "node:crypto";
 
@@ -17,8 +17,6 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { ended } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
-import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
-import type { KeyWorkRequest } from "./ledger-client.ts";
 import { Waits } from "./waits.ts";
 
 type Type = OpenParticipant["type"];
@@ -48,13 +46,6 @@ interface TransactionCalls {
    */
   readonly http: (name: string) => HttpWork;
   /**
-   * The part of the transaction in the key space of this name. It is either one of the cluster's own key spaces, or
-   * another cluster's that is registered as a participant.
-   * @example
-   * const keys = tx.keyspace("etcd");
-   */
-  readonly keyspace: (name: string) => KeyspaceWork;
-  /**
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
    * error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook.
@@ -79,8 +70,8 @@ export interface HttpWork {
 
 interface Naming {
   readonly id: TxId;
-  /** The database that stores the commit decision, or undefined if the cluster's ledger does. */
-  readonly decider: string | undefined;
+  /** The database that stores the commit decision. */
+  readonly decider: string;
 }
 
 /** The function, the ORMs and the options that all attempts of one run share. @internal */
@@ -111,10 +102,7 @@ export interface AttemptOptions {
   readonly name: (databases: readonly string[]) => Naming;
   readonly participants: Connections;
   readonly limits: BranchLimits;
-  readonly readKeys: ReadKeys;
   readonly contender: Contender;
-  /** Looks up the participants that the attempt has missed, and registers those that only the application knows. */
-  readonly refresh: (tx: Transaction) => Promise<unknown>;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
   /** Logs the error of an ORM's own after-commit hook. */
@@ -146,8 +134,6 @@ export class Transaction<T = unknown> {
   readonly decided: Deferred = deferred();
   /** What the application's function receives. */
   handles: DistributedTransaction | undefined;
-  /** The participant names that the attempt has used although they were not registered. */
-  missing: readonly string[] = [];
   /** Whether no attempt may follow this one, because it has called a function that must not be repeated. */
   isLast = false;
   hasReturned = false;
@@ -170,9 +156,6 @@ export class Transaction<T = unknown> {
   private joinedFailure: { readonly cause: unknown } | undefined;
   private readonly options: AttemptOptions;
   private naming: Naming | undefined;
-  /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
-  private readonly spaces = new Map<string, KeyspaceWork>();
-  private readonly remoteSpaces = new Map<string, KeyspaceWork>();
   private hasThrown = false;
   private onAllVotes: (() => void) | undefined;
 
@@ -188,8 +171,8 @@ export class Transaction<T = unknown> {
     return this.named.id;
   }
 
-  /** The database that stores the commit decision if there are several participants, or undefined if the cluster does. */
-  get decider(): string | undefined {
+  /** The database that stores the commit decision if there are several participants. */
+  get decider(): string {
     return this.named.decider;
   }
 
@@ -211,32 +194,6 @@ export class Transaction<T = unknown> {
     return running.length > 0 ? running.map(({ name }) => name) : this.names;
   }
 
-  /** Whether the transaction has read or written any key in a key space. */
-  get hasKeys(): boolean {
-    if (this.spaces.size + this.remoteSpaces.size === 0) return false;
-    return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
-  }
-
-  /** Whether the work used a name that is neither a registered participant nor one of `keyspaces`. */
-  hasUnknownName(keyspaces: readonly string[]): boolean {
-    return this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name));
-  }
-
-  /** Whether a name that was unknown when the work used it has been registered since. */
-  get isOutdated(): boolean {
-    const [{ missing, spaces }, { participants }] = [this, this.options];
-    return (
-      missing.some((name) => participants.has(name)) || [...spaces.keys()].some((name) => participants.isKeyspace(name))
-    );
-  }
-
-  /** Encodes the work in this cluster's key spaces for the commit request. */
-  keyWork(): Readonly<Record<string, KeyWorkRequest>> {
-    const works: [string, KeyWorkRequest][] = [];
-    for (const [name, work] of this.spaces) if (!work.isEmpty) works.push([name, work.request]);
-    return Object.fromEntries(works);
-  }
-
   /**
    * Opens the ORMs' transactions, calls the application's function, and resolves to its result when all ORMs have sent their
    * `COMMIT`. Once an ORM has been called, failures go to `interrupt`.
@@ -254,7 +211,6 @@ export class Transaction<T = unknown> {
     const handles: DistributedTransaction = (this.handles = {
       id: this.id,
       http: (name) => ({ add: async (work) => (await this.branch(name, "http")).add(work) }),
-      keyspace: (name) => this.keyspace(name),
       afterCommit: (hook) => this.afterCommit(hook),
     });
     const value = await new Promise<T>((resolve) => this.open(0, handles, resolve));
@@ -311,18 +267,16 @@ export class Transaction<T = unknown> {
     if (this.isClosed) throw ended();
   }
 
-  /** Ends the work phase, and begins the branches in remote key spaces. */
+  /** Ends the work phase: the handles refuse further queries. */
   endWork(): void {
-    this.close();
-    for (const [name, work] of this.remoteSpaces) {
-      if (!work.isEmpty) this.branches.set(name, this.beginRemote(name, work.request));
-    }
+    this.isClosed = true;
+    this.waits.stop();
   }
 
   /** Refuses all further work, and makes the ORMs roll back, even if the application's function is still running. */
   abort(error: unknown): void {
     this.hasAborted = true;
-    this.close();
+    this.endWork();
     for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.patienceMs = YIELD_MS;
     this.worked.reject(error);
   }
@@ -415,40 +369,11 @@ export class Transaction<T = unknown> {
     throw new QuorateError("aborted", reason, "never", this.joinedFailure);
   }
 
-  private keyspace(name: string): KeyspaceWork {
-    const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
-    if (known !== undefined) return known;
-    const work = new KeyspaceWork((range, signal) => this.noted(name, this.options.readKeys(name, range, signal)));
-    if (this.isClosed) work.close();
-    (this.options.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
-    return work;
-  }
-
-  private close(): void {
-    this.isClosed = true;
-    this.waits.stop();
-    for (const work of this.spaces.values()) work.close();
-    for (const work of this.remoteSpaces.values()) work.close();
-  }
-
-  private async beginRemote(name: string, work: KeyWorkRequest): Promise<Branch> {
-    // The cast is safe, because `begin` checks the participant's type.
-    const branch = (await this.begin(name, "keyspace")) as BranchOf<"keyspace">;
-    branch.work = work;
-    return branch;
-  }
-
   private async participant<Of extends Type>(
     name: string,
     ...types: readonly Of[]
   ): Promise<Extract<OpenParticipant, { type: Of }>> {
-    const { participants, refresh } = this.options;
-    if (!participants.has(name)) {
-      this.missing = [...this.missing, name];
-      // The participant may be new. If another attempt can follow, the run looks it up before that one instead.
-      if (this.isLast) await refresh(this);
-    }
-    const participant = await participants.get(name);
+    const participant = await this.options.participants.get(name);
     if (participant === undefined)
       throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
     if (types.length > 0 && !types.some((type) => type === participant.type)) {

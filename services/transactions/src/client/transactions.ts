@@ -1,7 +1,4 @@
-/**
- * The entry point for applications. It holds the participants, and chooses for each run whether a cluster or one of the
- * databases decides the commit.
- */
+/** The entry point for applications. */
 
 import {
   atMost,
@@ -9,15 +6,13 @@ import {
   type CallOutcome,
   cancelled,
   checkCall,
-  type ClientTls,
   closed,
   type CloseOptions,
   closeTimeout,
   pause,
 } from "@quorate/calls";
-import { checkTls } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
-import { DATABASE_LEDGERS, isOfLedger, parseTxId } from "@quorate/commit/ledger";
+import { parseTxId } from "@quorate/commit/ledger";
 import { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
@@ -28,7 +23,7 @@ import { Roster } from "../roster.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
-import type { Coordination } from "./coordination.ts";
+import { Coordinator } from "./coordinator.ts";
 import { joinRun } from "./joined-run.ts";
 import {
   checkRun,
@@ -42,8 +37,6 @@ import {
 import { prometheusText, type TransactionStats } from "./stats.ts";
 import { Stop } from "./stop.ts";
 import { type DistributedTransaction, type Job, Transaction } from "./transaction.ts";
-import { WithCluster } from "./with-cluster.ts";
-import { WithoutCluster } from "./without-cluster.ts";
 
 type Addresses = Readonly<Record<string, string | ParticipantAddress | undefined>>;
 type Work<Participants, Names extends keyof Participants, T> = (
@@ -53,9 +46,9 @@ type Work<Participants, Names extends keyof Participants, T> = (
 export interface TransactionsOptions<Participants extends Addresses = Addresses> {
   /**
    * The databases and services by name. A database is `{ url, orm }`, and a service is a URL. A run takes its connections
-   * in this order. With a cluster, operators may leave out the services that are registered there.
+   * in this order.
    */
-  readonly participants?: Participants;
+  readonly participants: Participants;
   /**
    * Fails a run whose function sends a query through an enlisted ORM or pool itself, and not through its handle. Such a
    * write would commit alone. Reads are refused too, so this suits tests. Default false.
@@ -63,10 +56,6 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
   readonly strict?: boolean | undefined;
   /** The default for the `retry` option of `run`. Set it only if all your functions are safe to repeat. Default false. */
   readonly retry?: boolean | undefined;
-  /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
-  readonly endpoints?: readonly string[] | undefined;
-  /** Certificates, if the nodes at `endpoints` use TLS. A database's TLS settings belong in its URL. */
-  readonly tls?: ClientTls | undefined;
   /**
    * Maximum number of Quorate's own connections to each participant, not counting two for recovery. In a database they look up
    * keys and outcomes, while your transactions use your own pool. Default 20.
@@ -83,20 +72,13 @@ const OPTIONS: OptionNames<TransactionsOptions> = {
   participants: true,
   strict: true,
   retry: true,
-  endpoints: true,
-  tls: true,
   connections: true,
   logger: true,
 };
 
 /** Runs transactions that commit in all of their participants or in none. */
 export class Transactions<Participants extends Addresses = Addresses> {
-  private readonly withCluster: WithCluster | undefined;
-  /**
-   * Coordinates the transactions that a database decides. It exists even when a cluster is configured, because it also
-   * recovers earlier transactions that ran without the cluster.
-   */
-  private readonly withoutCluster: WithoutCluster;
+  private readonly coordinator: Coordinator;
   private readonly adapters = new Map<string, Adapter<unknown, unknown>>();
   private readonly isStrict: boolean;
   private readonly mayRepeat: boolean;
@@ -109,7 +91,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
   /**
    * Starts recovery at the `participants`, which runs until {@link close}.
    *
-   * @throws TypeError or RangeError for an invalid option, name or address, or with neither a database nor `endpoints`
+   * @throws TypeError or RangeError for an invalid option, name or address, or if no participant is a database
    * @example
    * const transactions = new Transactions({
    *   participants: { shop: { url: SHOP_URL, orm: fromDrizzle(db) }, stock: { url: STOCK_URL, orm: fromKnex(knex) } },
@@ -117,10 +99,10 @@ export class Transactions<Participants extends Addresses = Addresses> {
    */
   constructor(options: TransactionsOptions<Participants>) {
     checkOptions(options);
-    const { participants = {}, endpoints, tls, connections = 20, logger = consoleLog }: TransactionsOptions = options;
+    const { participants, connections = 20, logger = consoleLog }: TransactionsOptions = options;
     const own = candidatesOf(participants);
-    if (endpoints === undefined && !own.some(({ type }) => type === "postgres" || type === "mariadb")) {
-      throw new TypeError("without endpoints, participants must include a database, which stores the commit decisions");
+    if (!own.some(({ type }) => type === "postgres" || type === "mariadb")) {
+      throw new TypeError("participants must include a database, which stores the commit decisions");
     }
     for (const [name, address] of Object.entries(participants)) {
       // The cast is safe because the types of `run` let only this ORM's options reach it.
@@ -129,10 +111,9 @@ export class Transactions<Participants extends Addresses = Addresses> {
     }
     this.isStrict = options.strict ?? false;
     this.mayRepeat = options.retry ?? false;
-    this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
-    this.withoutCluster = new WithoutCluster(own, connections, logger);
+    this.coordinator = new Coordinator(own, connections, logger);
     const counts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
-    this.context = { contention: new Contention(), counts, logger, timers: this.timers };
+    this.context = { coordinator: this.coordinator, contention: new Contention(), counts, logger, timers: this.timers };
   }
 
   /**
@@ -168,7 +149,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
    * and commits with it. If it fails, the outer run cannot commit either.
    *
    * @returns The result of `work`, once the transaction has committed.
-   * @throws `OutcomeUnknown` if the deciding database or cluster stopped answering during the commit. Then the transaction may
+   * @throws `OutcomeUnknown` if the deciding database stopped answering during the commit. Then the transaction may
    *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing was
    *   committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`, or
    *   `unavailable` after `timeoutMs`.
@@ -217,16 +198,16 @@ export class Transactions<Participants extends Addresses = Addresses> {
    * aborts it. Outcomes are forgotten after a day.
    * @param tx - The error's `tx`.
    * @param options - `timeoutMs` is 10 s by default.
-   * @throws QuorateError `unavailable` if the deciding database or cluster does not answer, `refused` if it is not one that this
+   * @throws QuorateError `unavailable` if the deciding database does not answer, `refused` if it is not one that this
    *   client uses, `cancelled` or `closed`. The call may have aborted the transaction all the same, and is safe to repeat.
    * @example
    * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
    */
   async outcome(tx: TxId, options: CallOptions = {}): Promise<Outcome | "forgotten"> {
-    const coordination = this.coordinationOf(tx);
+    checkTxId(tx);
     checkCall(options);
-    const what = `the database or cluster that decides ${tx} did not answer`;
-    return this.ask((ended) => coordination.outcome(tx, ended), options, what, "unknown");
+    const what = `the database that decides ${tx} did not answer`;
+    return this.ask((ended) => this.coordinator.outcome(tx, ended), options, what, "unknown");
   }
 
   /**
@@ -244,22 +225,20 @@ export class Transactions<Participants extends Addresses = Addresses> {
     tx: TxId,
     options: CallOptions & { readonly participants?: readonly string[] | undefined } = {},
   ): Promise<void> {
-    const coordination = this.coordinationOf(tx);
+    checkTxId(tx);
     checkCall(options, { signal: true, timeoutMs: true, participants: true });
     const { participants: names } = options;
     if (names !== undefined && !Array.isArray(names)) throw new TypeError("participants must be a list of names");
-    const { participants } = coordination;
+    const { participants } = this.coordinator;
     const waitAt = async (name: string, ended: AbortSignal): Promise<void> => {
       const database = await participants.get(name);
       if (database?.type !== "postgres" && database?.type !== "mariadb") return;
       // A branch's name is that of its attempt, followed by the deciding database.
-      const isPrepared = async () =>
-        (await database.inDoubt(parseTxId(tx)!.ledger)).some((each) => `${each}.`.startsWith(`${tx}.`));
+      const isPrepared = async () => (await database.inDoubt()).some((each) => `${each}.`.startsWith(`${tx}.`));
       for (let ms = 2; !ended.aborted && (await isPrepared()); ms *= 2)
         await pause(Math.min(ms, 250), { signal: ended });
     };
     const wait = async (ended: AbortSignal): Promise<void> => {
-      await coordination.ready?.(ended);
       const unknown = names?.find((name) => !participants.names.includes(name));
       if (unknown !== undefined) throw new TypeError(`${unknown} is no participant`);
       await Promise.all((names ?? participants.names).map((name) => waitAt(name, ended)));
@@ -273,7 +252,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
    * if (transactions.stats().oldestInDoubtMs > 60_000) console.error("a branch has held its locks for a minute");
    */
   stats(): TransactionStats {
-    return { ...this.context.counts, ...this.withoutCluster.recoveryStats() };
+    return { ...this.context.counts, ...this.coordinator.recoveryStats() };
   }
 
   /**
@@ -334,18 +313,14 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {
-    if (this.withCluster !== undefined && options.decidedBy !== undefined && options.key !== undefined) {
-      throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
-    }
-    const coordination = this.withCluster ?? this.withoutCluster;
-    return this.whileOpen(options.signal, (stop) => new Run(job, options, stop, coordination, this.context).result());
+    return this.whileOpen(options.signal, (stop) => new Run(job, options, stop, this.context).result());
   }
 
   private async shutDown(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     await atMost(timeoutMs, Promise.allSettled(this.calls.values.map(({ call }) => call)));
     for (const { stop } of this.calls.values) stop.abort(closed());
-    await Promise.all([this.withCluster?.close(), this.withoutCluster.close(deadlineMs)]);
+    await this.coordinator.close(deadlineMs);
     // A commit that is still waiting for an answer will get none now.
     this.timers.expire();
   }
@@ -383,32 +358,24 @@ export class Transactions<Participants extends Addresses = Addresses> {
       }
     });
   }
+}
 
-  /** @throws TypeError unless `tx` is the name of a transaction */
-  private coordinationOf(tx: TxId): Coordination {
-    if (typeof tx !== "string" || parseTxId(tx) === undefined) {
-      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
-    }
-    return (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
+/** @throws TypeError unless `tx` is the name of a transaction */
+function checkTxId(tx: TxId): void {
+  if (typeof tx !== "string" || parseTxId(tx) === undefined) {
+    throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
   }
 }
 
 /** @throws TypeError or RangeError */
 function checkOptions(options: TransactionsOptions): void {
   checkOptionNames(options, OPTIONS);
-  const { participants = {}, endpoints, tls, connections, logger } = options;
+  const { participants, connections, logger } = options;
   if (Object.prototype.toString.call(participants) !== "[object Object]") {
     throw new TypeError("participants must be an object, such as { shop: { url, orm } }");
   }
-  if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((each) => typeof each === "string"))) {
-    throw new TypeError('endpoints must be a list of addresses, such as ["10.0.0.1:7500"]');
-  }
   if (typeof (options.strict ?? false) !== "boolean") throw new TypeError("strict must be true or false");
   if (typeof (options.retry ?? false) !== "boolean") throw new TypeError("retry must be true or false");
-  checkTls(tls);
-  if (tls !== undefined && endpoints === undefined) {
-    throw new TypeError("tls is for the nodes at endpoints; a database's TLS settings belong in its URL");
-  }
   checkWholeNumber("connections", connections, 1);
   checkLogger(logger);
 }

@@ -15,7 +15,7 @@ export interface Checked {
   readonly warnings: readonly string[];
 }
 
-/** Timeout of the check. It is longer than the connection timeout, and shorter than the command line's timeout. */
+/** Timeout of the check. It is longer than the connection timeout. */
 const CHECK_MS = 10_000;
 /** PostgreSQL's error codes when another process creates the same table at the same time, or uses one that needs an upgrade. */
 const CREATED: readonly string[] = ["23505", "42P07", "42710", "55P03"];
@@ -26,11 +26,11 @@ const ATTEMPTS = 10;
  * @param signal - Ends the check, and closes its connection.
  * @throws ParticipantError
  */
-export async function checkParticipant(candidate: Candidate, ledger: string, signal?: AbortSignal): Promise<Checked> {
+export async function checkParticipant(candidate: Candidate, signal?: AbortSignal): Promise<Checked> {
   const participant: Participant = await openParticipant(candidate, 1);
   const check = async (attempt: number): Promise<Checked> => {
     try {
-      const identity = await participant.check(ledger);
+      const identity = await participant.check();
       const canPrepare = (await participant.canPrepare?.()) ?? true;
       return { identity, canPrepare, warnings: (await participant.warnings?.()) ?? [] };
     } catch (error) {

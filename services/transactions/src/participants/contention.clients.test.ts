@@ -1,4 +1,4 @@
-/** Deadlocks, shortages of connections and of prepared slots, and branches that only read, with and without a cluster. */
+/** Deadlocks, shortages of connections and of prepared slots, and branches that only read. */
 
 import assert from "node:assert/strict";
 import { beforeEach, test, type TestContext } from "node:test";
@@ -9,7 +9,7 @@ import pg from "pg";
 
 import type { DistributedTransaction, TransactionsOptions } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, manager, SERVERS, urlOf } from "./databases.fixture.ts";
+import { addresses, administer, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
 /**
@@ -22,7 +22,7 @@ const NAMES = ["a", "b", "m"];
 const ADD = "UPDATE items SET amount = amount + 1 WHERE id = 1";
 const READ = "SELECT amount FROM items WHERE id = 1";
 
-type Options = TransactionsOptions<Record<string, string>>;
+type Options = Partial<TransactionsOptions<Record<string, string>>>;
 
 function outside(name: string, text: string): ReturnType<typeof administer> {
   return administer(name === "m" ? "mariadb" : "postgres", name, text);
@@ -56,7 +56,8 @@ function barrier(count: number): () => Promise<void> {
 
 /** Opens a new client. Clients share no state, so they behave like separate processes. */
 function openClient(t: TestContext, options: Options = {}): PooledClient {
-  const client = new PooledClient(options.participants ?? addresses, { retry: true, ...options });
+  const { participants = addresses, ...others } = options;
+  const client = new PooledClient(participants, { retry: true, ...others });
   t.after(() => client.close());
   return client;
 }
@@ -68,120 +69,115 @@ beforeEach(async () => {
   }
 });
 
-for (const mode of ["without a cluster", "with a cluster"]) {
-  const newClient = (t: TestContext, options: Options = {}): PooledClient =>
-    openClient(t, mode === "with a cluster" ? { endpoints: [manager.endpoint], ...options } : options);
-
-  for (const cycle of [
-    ["a", "m"],
-    ["m", "a"],
-    ["a", "b"],
-    ["a", "m", "b"],
-  ]) {
-    test(
-      `${mode}, the oldest transaction wins a deadlock across ${cycle.join(", ")}, and the others run again`,
-      BOUNDED,
-      async (t) => {
-        const allHoldLocks = barrier(cycle.length);
-        const attempts = cycle.map(() => 0);
-        const runs = [];
-        for (const [i, name] of cycle.entries()) {
-          const holdsLock = barrier(2);
-          const work = async (tx: DistributedTransaction): Promise<void> => {
-            attempts[i]!++;
-            await query(tx, name, ADD);
-            await Promise.all([holdsLock(), allHoldLocks()]);
-            await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
-          };
-          runs.push(newClient(t).run(work, PATIENT));
-          await holdsLock();
-        }
-        await Promise.all(runs);
-        assert.deepEqual(
-          await amounts(...cycle),
-          cycle.map(() => 2),
-        );
-        assert.ok(attempts[0] === 1 && Math.max(...attempts) > 1, `attempts: ${attempts.join()}`);
-      },
-    );
-  }
-
-  test(`${mode} and without retry, callers queue for hot rows, with keys and when serializable`, BOUNDED, async (t) => {
-    const client = newClient(t, { retry: false });
-    const times = (options: object) =>
-      Promise.all(Array.from({ length: 12 }, () => client.run(adding("m", "a"), { ...PATIENT, ...options })));
-    for (const options of [{}, { isolation: "serializable" }, { key: `once ${mode}` }]) await times(options);
-    assert.deepEqual(await amounts("a", "m"), [25, 25]);
-  });
-
-  for (const connections of [20, 2]) {
-    test(`${mode}, callers with opposite lock orders all commit on ${connections} connections`, BOUNDED, async (t) => {
-      const clients = [newClient(t, { connections }), newClient(t, { connections })];
-      const callers = Array.from({ length: 12 }, async (_, i) => {
-        const work = i < 6 ? adding("a", "m") : adding("m", "a");
-        for (let run = 0; run < 4; run++) await clients[i % 2]!.run(work, PATIENT);
-      });
-      await Promise.all(callers);
-      assert.deepEqual(await amounts("a", "m"), [48, 48]);
-    });
-  }
-
-  test(`${mode}, a prepared branch commits while transactions that wait for it fill PgBouncer`, BOUNDED, async (t) => {
-    const bouncer = new PgBouncer(SERVERS.postgres);
-    await bouncer.start(2);
-    const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
-    const client = newClient(t, { participants: { ...addresses, a } });
-    t.after(() => bouncer.remove());
-    const options = mode === "with a cluster" ? PATIENT : { ...PATIENT, decidedBy: "m" };
-    const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
-    await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
-    assert.deepEqual(await amounts("a", "m"), [15, 15]);
-  });
-
-  for (const reader of ["a", "m"]) {
-    test(`${mode}, a branch in ${reader} that writes nothing takes no part in the commit`, async (t) => {
-      const client = newClient(t);
-      const others = NAMES.filter((name) => name !== reader);
-      const before = await markerRows(reader);
-      for (const accessMode of ["read only", "read write"] as const) {
-        for (const writers of [[], others.slice(1), others]) {
-          const work = async (tx: DistributedTransaction): Promise<void> => {
-            // MariaDB cannot tell whether a statement has written, so there the branch must be read-only or unused.
-            if (accessMode === "read only") await query(tx, reader, READ);
-            else if (reader === "a") await query(tx, reader, `${ADD} AND amount < 0`);
-            await adding(...writers)(tx);
-          };
-          const decider = mode === "with a cluster" ? {} : { decidedBy: "b" };
-          await client.run(work, { ...decider, with: { [reader]: { accessMode } } });
-        }
+for (const cycle of [
+  ["a", "m"],
+  ["m", "a"],
+  ["a", "b"],
+  ["a", "m", "b"],
+]) {
+  test(
+    `the oldest transaction wins a deadlock across ${cycle.join(", ")}, and the others run again`,
+    BOUNDED,
+    async (t) => {
+      const allHoldLocks = barrier(cycle.length);
+      const attempts = cycle.map(() => 0);
+      const runs = [];
+      for (const [i, name] of cycle.entries()) {
+        const holdsLock = barrier(2);
+        const work = async (tx: DistributedTransaction): Promise<void> => {
+          attempts[i]!++;
+          await query(tx, name, ADD);
+          await Promise.all([holdsLock(), allHoldLocks()]);
+          await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
+        };
+        runs.push(openClient(t).run(work, PATIENT));
+        await holdsLock();
       }
-      assert.equal(await markerRows(reader), before);
-      assert.deepEqual(await amounts(...others), [2, 4]);
+      await Promise.all(runs);
+      assert.deepEqual(
+        await amounts(...cycle),
+        cycle.map(() => 2),
+      );
+      assert.ok(attempts[0] === 1 && Math.max(...attempts) > 1, `attempts: ${attempts.join()}`);
+    },
+  );
+}
+
+test("without retry, callers queue for hot rows, with keys and when serializable", BOUNDED, async (t) => {
+  const client = openClient(t, { retry: false });
+  const times = (options: object) =>
+    Promise.all(Array.from({ length: 12 }, () => client.run(adding("m", "a"), { ...PATIENT, ...options })));
+  for (const options of [{}, { isolation: "serializable" }, { key: "once" }]) await times(options);
+  assert.deepEqual(await amounts("a", "m"), [25, 25]);
+});
+
+for (const connections of [20, 2]) {
+  test(`callers with opposite lock orders all commit on ${connections} connections`, BOUNDED, async (t) => {
+    const clients = [openClient(t, { connections }), openClient(t, { connections })];
+    const callers = Array.from({ length: 12 }, async (_, i) => {
+      const work = i < 6 ? adding("a", "m") : adding("m", "a");
+      for (let run = 0; run < 4; run++) await clients[i % 2]!.run(work, PATIENT);
     });
-
-    test(`${mode}, ${reader} decides although its branch is READ ONLY, which refuses writes`, async (t) => {
-      const client = newClient(t, { connections: 1 });
-      const others = NAMES.filter((name) => name !== reader);
-      const options = { with: { [reader]: { accessMode: "read only" } } } as const;
-      await client.run(adding(...others), { ...options, decidedBy: reader });
-      await assert.rejects(client.run(adding(...NAMES), options), /read.only/i);
-      await client.run(adding(reader));
-      assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
-    });
-  }
-
-  test(`${mode}, the changes of a run that has resolved are visible at once`, async (t) => {
-    const id = await newClient(t).run((tx) => adding("a", "m")(tx).then(() => tx.id));
-    await newClient(t).visible(id);
-  });
-
-  test(`${mode}, a run that only reads uses up its idempotency key`, async (t) => {
-    const client = newClient(t);
-    await client.run((tx) => query(tx, "m", READ), { key: mode });
-    await client.run(adding("m"), { key: mode });
-    assert.deepEqual(await amounts("m"), [0]);
+    await Promise.all(callers);
+    assert.deepEqual(await amounts("a", "m"), [48, 48]);
   });
 }
+
+test("a prepared branch commits while transactions that wait for it fill PgBouncer", BOUNDED, async (t) => {
+  const bouncer = new PgBouncer(SERVERS.postgres);
+  await bouncer.start(2);
+  const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+  const client = openClient(t, { participants: { ...addresses, a } });
+  t.after(() => bouncer.remove());
+  const options = { ...PATIENT, decidedBy: "m" };
+  const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
+  await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
+  assert.deepEqual(await amounts("a", "m"), [15, 15]);
+});
+
+for (const reader of ["a", "m"]) {
+  test(`a branch in ${reader} that writes nothing takes no part in the commit`, async (t) => {
+    const client = openClient(t);
+    const others = NAMES.filter((name) => name !== reader);
+    const before = await markerRows(reader);
+    for (const accessMode of ["read only", "read write"] as const) {
+      for (const writers of [[], others.slice(1), others]) {
+        const work = async (tx: DistributedTransaction): Promise<void> => {
+          // MariaDB cannot tell whether a statement has written, so there the branch must be read-only or unused.
+          if (accessMode === "read only") await query(tx, reader, READ);
+          else if (reader === "a") await query(tx, reader, `${ADD} AND amount < 0`);
+          await adding(...writers)(tx);
+        };
+        const decider = { decidedBy: "b" };
+        await client.run(work, { ...decider, with: { [reader]: { accessMode } } });
+      }
+    }
+    assert.equal(await markerRows(reader), before);
+    assert.deepEqual(await amounts(...others), [2, 4]);
+  });
+
+  test(`${reader} decides although its branch is READ ONLY, which refuses writes`, async (t) => {
+    const client = openClient(t, { connections: 1 });
+    const others = NAMES.filter((name) => name !== reader);
+    const options = { with: { [reader]: { accessMode: "read only" } } } as const;
+    await client.run(adding(...others), { ...options, decidedBy: reader });
+    await assert.rejects(client.run(adding(...NAMES), options), /read.only/i);
+    await client.run(adding(reader));
+    assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
+  });
+}
+
+test("the changes of a run that has resolved are visible at once", async (t) => {
+  const id = await openClient(t).run((tx) => adding("a", "m")(tx).then(() => tx.id));
+  await openClient(t).visible(id);
+});
+
+test("a run that only reads uses up its idempotency key", async (t) => {
+  const client = openClient(t);
+  await client.run((tx) => query(tx, "m", READ), { key: "read" });
+  await client.run(adding("m"), { key: "read" });
+  assert.deepEqual(await amounts("m"), [0]);
+});
 
 for (const older of ["a", "m"] as const) {
   test(
@@ -219,6 +215,8 @@ test(
     ];
     t.after(() => other.end().then(() => bouncer.remove()));
     const settings = async () => (await other.query("SHOW ALL")).rows;
+    // The check of our tables loads this module, which adds its settings to the list.
+    await other.query("LOAD 'plpgsql'");
     const before = await settings();
     const work = (tx: DistributedTransaction) =>
       query(tx, "a", "SET LOCAL work_mem = 77").then(() => adding("a", "m")(tx));
@@ -306,11 +304,7 @@ test("more callers than PostgreSQL has prepared slots all commit", BOUNDED, asyn
   let id = 1;
   const insert = (tx: DistributedTransaction) =>
     Promise.all(["a", "m"].map((name) => query(tx, name, `INSERT INTO items VALUES (${++id}, 0)`)));
-  for (const [client, options] of [
-    [openClient(t), { ...PATIENT, decidedBy: "m" }],
-    [openClient(t, { endpoints: [manager.endpoint] }), PATIENT],
-  ] as const) {
-    await Promise.all(Array.from({ length: 20 }, () => client.run(insert, options)));
-  }
-  assert.equal((await outside("a", "SELECT id FROM items")).length, 41);
+  const client = openClient(t);
+  await Promise.all(Array.from({ length: 20 }, () => client.run(insert, { ...PATIENT, decidedBy: "m" })));
+  assert.equal((await outside("a", "SELECT id FROM items")).length, 21);
 });

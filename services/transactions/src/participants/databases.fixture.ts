@@ -8,34 +8,36 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
 
-import { type Manager, startManager } from "../services.fixture.ts";
+import { checkAt } from "../observer.fixture.ts";
 import { withPassword } from "./participant.ts";
 
 const postgres = new PostgresServer();
 const mariadb = new MariaDbServer();
 export const SERVERS = { postgres, mariadb };
-/** The databases' URLs with passwords, for a client without a cluster. */
+/** The databases' URLs with passwords. */
 export const addresses = {
   a: withPassword(urlOf("postgres", "a"), postgres.password),
   b: withPassword(urlOf("postgres", "b"), postgres.password),
   m: withPassword(urlOf("mariadb", "m"), mariadb.password),
 };
-export let manager: Manager;
 
 type Type = keyof typeof SERVERS;
 
-before(async () => {
+/** Resolves when the databases exist. The `before` hooks of the importing file may run at the same time as this one. */
+export let created: Promise<void>;
+
+before(() => (created = create()));
+
+async function create(): Promise<void> {
   await Promise.all([postgres.start(), mariadb.start()]);
-  manager = await startManager();
   for (const name of ["a", "b", "m"]) {
     const type = name === "m" ? "mariadb" : "postgres";
     await createDatabase(type, name);
-    assert.equal(await register(name, type, name), "");
+    assert.equal(await checkAt(urlOf(type, name), SERVERS[type].password), "");
   }
-});
+}
 
 after(async () => {
-  await manager.stop();
   await Promise.all([postgres.remove(), mariadb.remove()]);
 });
 
@@ -48,10 +50,6 @@ export async function createDatabase(type: Type, database: string): Promise<void
 
 export function urlOf(type: Type, database: string, url: string = SERVERS[type].url): string {
   return Object.assign(new URL(url), { pathname: database }).href;
-}
-
-export function register(name: string, type: Type, database: string): Promise<string> {
-  return manager.register({ name, type, url: urlOf(type, database) }, SERVERS[type].password);
 }
 
 /** Runs a statement outside transactions, and resolves to its rows. */

@@ -1,13 +1,10 @@
-/**
- * The participants of an application that runs without a cluster. They come from its configuration instead of being
- * registered. Each is checked on first use, and again after its database was replaced.
- */
+/** An application's participants. Each is checked on first use, and again after its database was replaced. */
 
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 
 import { closed } from "@quorate/calls";
-import { DATABASE_LEDGERS, PARTICIPANT_NAME } from "@quorate/commit/ledger";
+import { LEDGER_LENGTH, PARTICIPANT_NAME } from "@quorate/commit/ledger";
 import { checkOptionNames, messageOf } from "@quorate/kernel";
 import { consoleLog, type Log } from "@quorate/net/log";
 
@@ -37,13 +34,13 @@ export interface ParticipantAddress {
 export interface Known extends Checked {
   /**
    * An id of this database. If the database stores a transaction's commit decision, this id becomes part of the
-   * transaction's name. With a cluster, the name of the cluster's ledger is used there instead.
+   * transaction's name.
    */
   readonly ledger: string;
 }
 
 /** Connections to participants by name. */
-export interface Connections extends Pick<Participants, "names" | "has" | "isKeyspace" | "close"> {
+export interface Connections extends Pick<Participants, "names" | "has" | "close"> {
   get(name: string, ledger?: string): Promise<OpenParticipant | undefined>;
 }
 
@@ -69,7 +66,7 @@ export function candidatesOf(
         `${name}: orm is for a database, and must come from a function such as fromDrizzle or fromPg`,
       );
     }
-    if (orm !== undefined && ["id", "http", "keyspace"].includes(name)) {
+    if (orm !== undefined && ["id", "http"].includes(name)) {
       throw new TypeError(`${name}: its handle would hide tx.${name}, so choose another name`);
     }
     if (typeof secret === "function" && isDatabase) {
@@ -97,9 +94,8 @@ export class Directory {
     this.logger = logger;
     // Each running check listens to the signal, and Node would warn of a leak above ten.
     setMaxListeners(0, this.closing.signal);
-    const usable = candidates.filter(({ type }) => type !== "keyspace");
-    this.databases = usable.filter(({ type }) => type !== "http");
-    this.candidates = new Map(usable.map((each) => [each.name, each]));
+    this.databases = candidates.filter(({ type }) => type !== "http");
+    this.candidates = new Map(candidates.map((each) => [each.name, each]));
     this.openable = new Map(this.candidates);
   }
 
@@ -146,7 +142,6 @@ export class Directory {
     return {
       names: open.names,
       has: (name) => open.has(name),
-      isKeyspace: () => false,
       close: () => open.close(),
       get: (name, ledger) => {
         const needsCheck = ledger !== undefined || (isChecking && !this.checked.has(name));
@@ -164,7 +159,7 @@ export class Directory {
   private async checkNow(candidate: Candidate): Promise<Known> {
     const { name } = candidate;
     try {
-      const checked = await checkParticipant(candidate, DATABASE_LEDGERS, this.closing.signal);
+      const checked = await checkParticipant(candidate, this.closing.signal);
       const known = { ...checked, ledger: ledgerOf(checked.identity) };
       for (const warning of checked.warnings) this.logger.warn({ participant: name }, `${name}: ${warning}`);
       this.openable.set(name, { ...candidate, identity: checked.identity });
@@ -178,7 +173,6 @@ export class Directory {
 }
 
 function ledgerOf(identity: string): string {
-  const { length } = DATABASE_LEDGERS;
   const number = createHash("sha256").update(identity).digest().readUIntBE(0, 6);
-  return (number % 36 ** length).toString(36).padStart(length, "0");
+  return (number % 36 ** LEDGER_LENGTH).toString(36).padStart(LEDGER_LENGTH, "0");
 }

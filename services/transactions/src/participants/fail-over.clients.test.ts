@@ -3,14 +3,16 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 
-import { branchId, txIdOf } from "@quorate/commit/ledger";
+import { branchId } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
-import type { TransactionRunOptions, DistributedTransaction, Transactions } from "../client/index.ts";
+import { Administration } from "../administration.ts";
+import type { DistributedTransaction, Transactions } from "../client/index.ts";
 import { addressOf, type Orders, PooledClient } from "../enlist/pools.fixture.ts";
-import { Account, type Manager, startManager } from "../services.fixture.ts";
+import { checkAt, newId, newTx, Observer } from "../observer.fixture.ts";
+import { Account, collecting } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
 import { assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
@@ -18,38 +20,37 @@ import { isTemporary } from "./temporary.ts";
 
 const server = new PostgresServer();
 const alice = new Account(100);
-let manager: Manager;
+let observer: Observer;
+let operator: Administration;
 let transactions: Transactions<Orders>;
 
 before(async () => {
   await server.start();
-  manager = await startManager();
   await alice.start();
-  const { register } = manager;
-  const { url, password } = server;
-  assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
-  assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
+  observer = new Observer({ orders: addressOf(server), alice: alice.url });
+  await observer.directory.check("orders");
+  operator = new Administration({ orders: addressOf(server), alice: alice.url });
   transactions = new PooledClient<Orders>(
     { orders: addressOf(server) },
-    { endpoints: [manager.endpoint], retry: true },
+    { participants: { alice: alice.url }, retry: true, logger: collecting([]) },
   );
 });
 
 after(async () => {
   await transactions.close();
-  await manager.stop();
+  await observer.stop();
+  await operator.close();
   await alice.stop();
   await server.remove();
 });
 
-/** Commits at both participants, and waits until recovery has confirmed it. */
-async function order(options: TransactionRunOptions = {}): Promise<string> {
+/** Commits at both participants. */
+async function order(): Promise<string> {
   const { tx } = await transactions.commit(async (tx) => {
     await tx.http("alice").add(-1);
     // Requesting a transaction id makes the branch count as having written.
     await tx.orders.query("SELECT txid_current()");
-  }, options);
-  await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
+  });
   return tx;
 }
 
@@ -72,49 +73,34 @@ async function failOverAfter<T>(lost: () => Promise<T>): Promise<T> {
   return result;
 }
 
-test("confirmed commits that a fail-over has lost are listed as contrary", async () => {
-  await order();
-  const lost = await failOverAfter(async () => [await order(), await order()]);
-  // Commit another transaction and wait for its confirmation. Recovery checks for lost commits before it confirms a new
-  // one.
-  await order();
-  const { transactions: listed } = await manager.server.list();
-  const states = listed.map(({ tx, state, branches }) => [tx, state, branches.at(-1)]);
-  const contrary = { participant: "orders", state: "contrary" };
+test("commits that a fail-over has lost are listed as contrary", async () => {
+  const own = new PostgresParticipant({ name: "orders", url: server.url, password: server.password, connections: 1 });
+  const commit = async (): Promise<string> => {
+    const tx = newTx();
+    const branch = await own.begin(tx, { lockMs: 1000, idleMs: 60_000 });
+    await branch.prepare();
+    await branch.settle("committed");
+    observer.commit(tx, "orders");
+    return tx;
+  };
+  await commit();
+  const lost = await failOverAfter(async () => [await commit(), await commit()]);
+  await commit();
+  await own.close();
+  const contrary = [{ participant: "orders", state: "contrary" }];
   assert.deepEqual(
-    states,
+    (await observer.list()).transactions.map(({ tx, state, branches }) => [tx, state, branches]),
     lost.map((tx) => [tx, "committed", contrary]),
   );
-  for (const tx of lost) assert.equal(await manager.server.acknowledge(tx), "");
-  await order();
-  assert.deepEqual((await manager.server.list()).transactions, []);
-});
-
-test("lost commits are listed again after the address has led to the former primary", async () => {
-  const listed = async (): Promise<string> => {
-    return (await manager.server.list()).transactions.map(({ tx }) => tx).join();
-  };
-  const old = await order();
-  alice.done.delete(old);
-  await until("the loss is listed", async () => (await listed()) === old);
-  const recent = await order();
-  // The former primary has only the old commit, and its successor only the recent one.
-  for (const [present, missing] of [
-    [old, recent],
-    [recent, old],
-  ] as const) {
-    alice.done.add(present).delete(missing);
-    await until("the missing commit is listed", async () => (await listed()) === missing);
-  }
-  assert.equal(await manager.server.acknowledge(old), "");
+  observer.clear();
 });
 
 test("a transaction that a database decides is shown with its outcome and its lost branches", async () => {
   const shown = async (tx: string): Promise<readonly string[]> => {
-    const { state, branches } = (await manager.server.show(tx))!;
+    const { state, branches } = await operator.show(tx);
     return [state, ...branches.map((each) => `${each.participant} ${each.state}`)];
   };
-  const tx = await order({ decidedBy: "orders" });
+  const tx = await order();
   assert.deepEqual(await shown(tx), ["committed", "orders done", "alice done"]);
   alice.done.delete(tx);
   assert.deepEqual(await shown(tx), ["committed", "orders done", "alice contrary"]);
@@ -123,7 +109,7 @@ test("a transaction that a database decides is shown with its outcome and its lo
   await alice.start();
 
   // The deciding database has no marker row for this transaction, as after a failover.
-  const lost = branchId(txIdOf({ ledger: manager.ledger.name, deadlineMs: Date.now() - 1 }, "1"), "orders");
+  const lost = branchId(newId(-1, observer.directory.known("orders")!.ledger), "orders");
   alice.done.add(lost);
   assert.deepEqual(await shown(lost), ["aborted", "alice contrary"]);
 });
@@ -139,13 +125,14 @@ test("a deciding database without its standby does not delay the recovery of oth
     await until("a decision waits for the standby", async () => {
       // Keep giving recovery an in-doubt branch to decide. The new setting takes effect only after a delay, and until
       // then recovery's writes do not wait for the standby.
-      if (alice.prepared.size === 0) alice.prepared.set(branchId(manager.newTx(-1), "orders"), 0);
+      if (alice.prepared.size === 0)
+        alice.prepared.set(branchId(newId(-1, observer.directory.known("orders")!.ledger), "orders"), 0);
       const waiting = "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
       return (await admin.query(waiting)).rowCount !== 0;
     });
-    const other = manager.newTx();
+    const other = newTx();
     alice.prepared.set(other, 0);
-    await manager.commit(other, "alice");
+    observer.commit(other, "alice");
     await until("the other transaction has committed", () => alice.done.has(other));
     assert.equal(alice.prepared.size, 1);
   } finally {
@@ -156,24 +143,17 @@ test("a deciding database without its standby does not delay the recovery of oth
 
 test("connections that hang block neither commands nor the shutdown, and are replaced", async (t) => {
   const proxy = await startProxy(t, server.url);
-  const own = await startManager();
+  const own = new Administration({ orders: addressOf({ url: proxy.url, password: server.password }) });
   try {
-    const registration = { name: "orders", type: "postgres", url: proxy.url } as const;
-    assert.equal(await own.register(registration, server.password), "");
-    const fillPool = () => Promise.all(Array.from({ length: 8 }, () => own.server.list()));
-    await fillPool();
+    await Promise.all(Array.from({ length: 8 }, () => own.list()));
     proxy.hang();
-    const tx = branchId(own.newTx(), "orders");
-    const commands = [own.server.list(), own.server.show(tx), own.server.abort(tx)] as const;
-    const [listed, shown, resolved] = await Promise.all(commands);
-    assert.deepEqual([Object.keys(listed.problems), shown?.state], [["orders"], "undecided"]);
-    assert.equal(typeof resolved, "string");
-    await until("a new connection answers", async () => {
-      return (await own.server.list()).problems["orders"] === undefined;
-    });
+    const tx = branchId(newId(60_000, observer.directory.known("orders")!.ledger), "orders");
+    const [listed, shown] = await Promise.all([own.list(), own.show(tx), assert.rejects(own.resolve(tx))]);
+    assert.deepEqual([Object.keys(listed.problems), shown.state], [["orders"], "undecided"]);
+    await until("a new connection answers", async () => (await own.list()).problems["orders"] === undefined);
   } finally {
-    // The queries of `show` and `abort` are still running.
-    await own.stop();
+    // The queries of `show` and `resolve` are still running.
+    await own.close();
   }
 });
 
@@ -202,7 +182,7 @@ test("a query that exceeds its limit leaves no session that waits for a lock", a
   const orders = new PostgresParticipant({ name: "other", url, password, connections: 1, queryMs: 100 });
   t.after(() => shutDown(orders));
   const [admin, observer] = [await connect(t), await connect(t)];
-  const tx = manager.newTx();
+  const tx = newTx();
   await admin.query(`BEGIN; INSERT INTO quorate_tx.branches VALUES ('${tx}.other', 'decides')`);
   await assert.rejects(answerOf("other", orders.decide(tx)), isTemporary);
   await until("no session waits", async () => {
@@ -215,26 +195,25 @@ test("recovery ends a branch for which VACUUM FULL waits, although the marker ro
   const { url, password } = server;
   const orders = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
   t.after(() => orders.close());
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await orders.begin(tx, { lockMs: 1000, idleMs: 60_000 });
   await branch.prepare();
   branch.abandon();
-  const [admin, observer] = [await connect(t), await connect(t)];
+  const [admin, watcher] = [await connect(t), await connect(t)];
   const vacuum = admin.query("VACUUM FULL quorate_tx.branches");
   await until("VACUUM waits", async () => {
-    return (await observer.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount !== 0;
+    return (await watcher.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount !== 0;
   });
-  await manager.commit(tx, "orders");
-  await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
+  observer.commit(tx, "orders");
   await vacuum;
 });
 
-test("a server with fsync=off is registered with a warning", async (t) => {
-  const register = () => manager.register({ name: "orders", type: "postgres", url: server.url }, server.password);
-  assert.equal(await register(), "");
+test("a server with fsync=off causes a warning", async (t) => {
+  const check = () => checkAt(server.url, server.password);
+  assert.equal(await check(), "");
   const admin = await connect(t);
   await admin.query("ALTER SYSTEM SET fsync = off");
   await admin.query("SELECT pg_reload_conf()");
-  await until("the setting applies", async () => (await register()) !== "");
-  assert.match(await register(), /^with fsync=off a crash .*: set fsync=on$/);
+  await until("the setting applies", async () => (await check()) !== "");
+  assert.match(await check(), /^with fsync=off a crash .*: set fsync=on$/);
 });

@@ -5,7 +5,7 @@
 
 import { isError, messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "@quorate/commit";
-import { isOfLedger } from "@quorate/commit/ledger";
+import { parseTxId } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
 import { checkIdentity } from "./identity.ts";
@@ -31,14 +31,14 @@ export class HttpParticipant implements Participant {
   }
 
   async check(): Promise<string> {
-    await this.inDoubt("");
+    await this.inDoubt();
     return this.readIdentity();
   }
 
-  async inDoubt(ledger: string): Promise<readonly TxId[]> {
+  async inDoubt(): Promise<readonly TxId[]> {
     await this.identify();
-    const txs = await this.list("in-doubt", { ledger });
-    return txs.filter((tx) => isOfLedger(tx, ledger));
+    const txs = await this.list("in-doubt", {});
+    return txs.filter((tx) => parseTxId(tx) !== undefined);
   }
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {

@@ -1,10 +1,15 @@
-/** Addresses that lead to another database than the registered one. */
+/** Addresses and pools that lead to another database than the one that was checked. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, createDatabase, manager, register, SERVERS, urlOf } from "./databases.fixture.ts";
+import { messageOf } from "@quorate/kernel";
+
+import { checkAt } from "../observer.fixture.ts";
+import { checkParticipant } from "./check.ts";
+import { addresses, administer, createDatabase, SERVERS, urlOf } from "./databases.fixture.ts";
+import { candidatesOf } from "./directory.ts";
+import { openParticipant } from "./open.ts";
 import { withPassword } from "./participant.ts";
 import { schemaStatements } from "./schema.ts";
 
@@ -12,48 +17,32 @@ for (const [name, type] of [
   ["a", "postgres"],
   ["m", "mariadb"],
 ] as const) {
-  /**
-   * Writes through a client whose address for the participant points to `database`. Resolves to the error of its first
-   * query, or to the outcome.
-   */
-  const writeAt = async (database: string): Promise<string> => {
+  /** Checks the participant, and then begins a branch while its address leads to `database`. Resolves to the error, or "". */
+  const beginAt = async (database: string): Promise<string> => {
+    const [candidate] = candidatesOf({ [name]: addresses[name] });
+    const { identity } = await checkParticipant(candidate!);
     const url = withPassword(urlOf(type, database), SERVERS[type].password);
-    const client = new PooledClient({ [name]: url, b: addresses.b }, { endpoints: [manager.endpoint] });
-    let hasWritten = false;
-    try {
-      await client.run(async (tx) => {
-        await query(tx, name, "DELETE FROM items");
-        hasWritten = true;
-        await query(tx, "b", "DELETE FROM items");
-      });
-      return "committed";
-    } catch (error) {
-      assert.equal(hasWritten, false);
-      return String(error);
-    } finally {
-      await client.close();
-    }
+    const participant = await openParticipant({ ...candidate!, url, identity }, 1);
+    const begun = participant.begin("q.ledger001.1.1", { lockMs: 1000, idleMs: 10_000 });
+    const error = await begun.then((branch) => branch.settle("aborted").then(() => ""), messageOf);
+    await participant.close();
+    return error;
   };
 
-  test(`${type}: another database is refused before the first write, registered or not`, async () => {
+  test(`${type}: another database is refused before the first write, with or without our tables`, async () => {
     await createDatabase(type, "other");
-    assert.match(await writeAt("other"), /leads to a different participant.*found no identity/);
-    assert.equal(await register(`other-${name}`, type, "other"), "");
-    assert.match(await writeAt("other"), /leads to a different participant/);
-    assert.match(await register(name, type, "other"), /is registered for another participant/);
-    assert.equal(await register(name, type, name), "");
-    assert.equal(await writeAt(name), "committed");
+    assert.match(await beginAt("other"), /leads to another participant.*found no identity/);
+    assert.equal(await checkAt(urlOf(type, "other"), SERVERS[type].password), "");
+    assert.match(await beginAt("other"), /leads to another participant/);
+    assert.equal(await beginAt(name), "");
   });
 
-  test(`${type}: a copy is refused until it is registered, and the original from then on`, async () => {
+  test(`${type}: a copy is refused before the first write`, async () => {
     await createDatabase(type, "copy");
     const [original, copy] = type === "postgres" ? ["quorate_tx", "quorate_tx"] : ["quorate_m", "quorate_copy"];
     const [row] = await administer(type, name, `SELECT id FROM ${original}.identity`);
     for (const sql of schemaStatements(urlOf(type, "copy"))) await administer(type, "copy", sql);
     await administer(type, "copy", `INSERT INTO ${copy}.identity (id) VALUES ('${String(row!["id"])}')`);
-    assert.match(await writeAt("copy"), /leads to a copy/);
-    assert.equal(await register(name, type, "copy"), "");
-    assert.equal(await writeAt("copy"), "committed");
-    assert.match(await writeAt(name), /leads to a copy/);
+    assert.match(await beginAt("copy"), /leads to a copy/);
   });
 }

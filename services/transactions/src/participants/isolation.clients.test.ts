@@ -10,10 +10,9 @@ import { judgeIsolation } from "@quorate/lab/judge";
 
 import type { TransactionRunOptions, DistributedTransaction } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, manager, SERVERS, urlOf } from "./databases.fixture.ts";
+import { addresses, administer } from "./databases.fixture.ts";
 import { appendToLists, createLists } from "./lists.fixture.ts";
 import { codeOf } from "./participant.ts";
-import { type Cluster, startCluster } from "./remote-keyspace.fixture.ts";
 
 const SELECT = "SELECT amount FROM items";
 const CHANGE = "UPDATE items SET amount = amount - 1";
@@ -35,7 +34,7 @@ let transactions: PooledClient;
 
 afterEach(() => transactions.close());
 beforeEach(async () => {
-  transactions = new PooledClient(addresses, { endpoints: [manager.endpoint], retry: true });
+  transactions = new PooledClient(addresses, { retry: true });
   await transactions.run(async (tx) => {
     for (const name of ["a", "b", "m"]) {
       await query(tx, name, "DELETE FROM items");
@@ -151,23 +150,12 @@ test("the option serializable keeps its level in MariaDB, and no other value is 
 });
 
 /** Two clients, which share nothing. */
-function clientsOf(t: TestContext, endpoints?: readonly string[]): readonly PooledClient[] {
+function clientsOf(t: TestContext): readonly PooledClient[] {
   return Array.from({ length: 2 }, () => {
-    const client = new PooledClient(addresses, { endpoints, retry: true });
+    const client = new PooledClient(addresses, { retry: true });
     t.after(() => client.close());
     return client;
   });
-}
-
-/** A cluster with a key space and the databases. */
-async function clusterOf(t: TestContext): Promise<Cluster> {
-  const cluster = await startCluster(t);
-  for (const name of ["a", "b", "m"]) {
-    const type = name === "m" ? "mariadb" : "postgres";
-    const registration = { name, type, url: urlOf(type, name) } as const;
-    assert.equal(await cluster.register(registration, SERVERS[type].password), "");
-  }
-  return cluster;
 }
 
 test("the checker finds anomalies with the default isolation", async (t) => {
@@ -181,13 +169,8 @@ test("the checker finds anomalies with the default isolation", async (t) => {
   );
 });
 
-for (const mode of ["without a cluster", "with a cluster and its key space"]) {
-  test(`${mode}, the checker finds runs with the option strictly serializable`, async (t) => {
-    await createLists();
-    const cluster = mode === "without a cluster" ? undefined : await clusterOf(t);
-    const clients = clientsOf(t, cluster && [cluster.endpoint]);
-    const places = ["a", "b", "m", ...(cluster ? ["etcd"] : [])];
-    const { verdict, anomalies } = judgeIsolation(await appendToLists(clients, places, SERIALIZABLE));
-    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
-  });
-}
+test("the checker finds runs with the option strictly serializable", async (t) => {
+  await createLists();
+  const { verdict, anomalies } = judgeIsolation(await appendToLists(clientsOf(t), ["a", "b", "m"], SERIALIZABLE));
+  assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
+});

@@ -28,7 +28,6 @@ export async function createLists(): Promise<void> {
 
 /**
  * Runs transactions that read lists in a random order, and append to some. Resolves to the history of their commits.
- * @param stores - Databases, and `etcd` for the key space.
  */
 export async function appendToLists(
   clients: readonly PooledClient[],
@@ -58,7 +57,7 @@ export async function appendToLists(
         }
         return operations;
       },
-      { ...options, using: steps.map(({ store }) => store).filter((store) => store !== "etcd") },
+      { ...options, using: steps.map(({ store }) => store) },
     );
     history.push({ type: "txn", value: result!, call, ret: now() });
   };
@@ -74,9 +73,6 @@ export async function appendToLists(
 }
 
 async function read(tx: DistributedTransaction, store: string, list: number): Promise<readonly number[]> {
-  if (store === "etcd") {
-    return Array.from((await tx.keyspace(store).list(`${list}/`)).values(), (value) => Number(String(value)));
-  }
   const rows = await query(tx, store, `SELECT element FROM lists WHERE list = ${list} ORDER BY place`);
   return rows.map((row) => Number(row["element"]));
 }
@@ -88,9 +84,7 @@ function append(
   place: number,
   element: number,
 ): Promise<unknown> {
-  return store === "etcd"
-    ? tx.keyspace(store).put(`${list}/${String(place).padStart(9, "0")}`, String(element))
-    : query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);
+  return query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);
 }
 
 /** The current time in microseconds. */

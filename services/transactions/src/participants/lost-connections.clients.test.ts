@@ -5,13 +5,15 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
+import { newTx } from "../observer.fixture.ts";
 import { Account } from "../services.fixture.ts";
-import { alice, behindProxy, manager, participant, prepared, transactions } from "./mariadb.fixture.ts";
+import { addressOf, PooledClient, type Stock } from "../enlist/pools.fixture.ts";
+import { alice, behindProxy, participant, prepared, server } from "./mariadb.fixture.ts";
 import { shutDown } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
 test("the server releases the locks of a removal of marker rows if its connection hangs", async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   await (await prepared(tx)).settle("committed");
   const { single, hangAt } = await behindProxy(t, 1000);
   t.after(() => shutDown(single));
@@ -21,11 +23,12 @@ test("the server releases the locks of a removal of marker rows if its connectio
   assert.equal((await participant.committed([tx])).size, 0);
 });
 
-test("with decidedBy, a branch that the client cannot roll back ends before the deadline", async (t) => {
+test("a branch that the client cannot roll back ends before the deadline", async (t) => {
   const bob = new Account(0);
   await bob.start();
-  t.after(() => manager.server.unregister("bob").then(() => bob.stop()));
-  await manager.register({ name: "bob", type: "http", url: bob.url }, "");
+  const participants = { alice: alice.url, bob: bob.url };
+  const transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { participants });
+  t.after(() => transactions.close().then(() => bob.stop()));
   bob.refusal = "the account is closed";
   alice.fault = "unreachable";
   const run = transactions.run(
@@ -34,7 +37,7 @@ test("with decidedBy, a branch that the client cannot roll back ends before the 
       await tx.http("alice").add(-1);
       await tx.http("bob").add(1);
     },
-    { decidedBy: "stock", timeoutMs: 3_600_000 },
+    { timeoutMs: 3_600_000 },
   );
   await assert.rejects(run, /the account is closed/);
   await until("recovery has ended the branch", () => alice.prepared.size === 0);

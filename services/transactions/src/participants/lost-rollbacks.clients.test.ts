@@ -9,11 +9,12 @@ import { test, type TestContext } from "node:test";
 import { messageOf } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
+import { newTx } from "../observer.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import {
   admin,
   countItems,
-  manager,
+  observer,
   onlyMariaDb,
   participant,
   prepared,
@@ -33,17 +34,17 @@ async function closing(t: TestContext, tx: string): Promise<MariaDbBranch> {
 /** Lets the session close, and waits until recovery has released the locks of the branch. */
 async function assertRecovers(tx: string, branch: MariaDbBranch): Promise<void> {
   branch.abandon();
-  await manager.server.abort(tx);
+  await observer.abort(tx);
   await admin.query("INSERT INTO items VALUES ('lamp', 2)");
   await untilNothingIsInDoubt();
   assert.deepEqual([await countItems(), (await participant.committed([tx])).size], [1, 0]);
 }
 
 test("a lost rollback is listed and repeated until its locks are free", onlyMariaDb, async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await closing(t, tx);
   await assert.rejects(participant.settle(tx, "aborted"), /answered OK and rolled back nothing/);
-  assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+  assert.deepEqual(await participant.inDoubt(), [tx]);
   await until("the second rollback is lost, too", async () => {
     const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
     return problem.includes("rolled back nothing");
@@ -52,7 +53,7 @@ test("a lost rollback is listed and repeated until its locks are free", onlyMari
 });
 
 test("a rollback is repeated if its marker row cannot be read", onlyMariaDb, async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await closing(t, tx);
   // Locking the marker table would wait for the prepared branch. So make the table unreadable in another way: give the
   // participant a database that lacks it.
@@ -63,6 +64,6 @@ test("a rollback is repeated if its marker row cannot be read", onlyMariaDb, asy
   const blind = new MariaDbParticipant(options);
   t.after(() => blind.close());
   await blind.settle(tx, "aborted");
-  assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+  assert.deepEqual(await participant.inDoubt(), [tx]);
   await assertRecovers(tx, branch);
 });

@@ -8,7 +8,8 @@ import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { addressOf, PooledClient, type Stock } from "../enlist/pools.fixture.ts";
-import { admin, connectAdmin, countItems, manager, onlyMariaDb, rows, server } from "./mariadb.fixture.ts";
+import { checkAt } from "../observer.fixture.ts";
+import { admin, connectAdmin, countItems, onlyMariaDb, rows, server } from "./mariadb.fixture.ts";
 
 function connect({ adminUrl, password }: MariaDbServer): Promise<mysql.Connection> {
   return mysql.createConnection(adminUrl.replace("@", `:${password}@`));
@@ -39,12 +40,12 @@ async function createNotes(t: TestContext, options: string): Promise<void> {
   t.after(() => admin.query("DROP TABLE notes"));
 }
 
-/** Asserts that both `tx add` and a new client refuse the database because of the table `notes`. */
+/** Asserts that both the first check and a run refuse the database because of the table `notes`. */
 async function assertRefused(engine: string): Promise<void> {
   const refusal = new RegExp(`the table notes is a table of ${engine}, and only InnoDB`);
   const { url, password } = server;
-  assert.match(await manager.register({ name: "other", type: "mariadb", url }, password), refusal);
-  const transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
+  assert.match(await checkAt(url, password), refusal);
+  const transactions = new PooledClient<Stock>({ stock: addressOf(server) });
   const work = transactions.run((tx) => tx.stock.query("DELETE FROM notes"));
   try {
     await assert.rejects(work, refusal);

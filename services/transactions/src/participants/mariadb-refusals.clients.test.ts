@@ -6,10 +6,11 @@ import { test } from "node:test";
 import { messageOf } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
+import { newTx } from "../observer.fixture.ts";
 import {
   admin,
   countItems,
-  manager,
+  observer,
   onlyMariaDb,
   participant,
   prepared,
@@ -22,19 +23,17 @@ const ENDED = /^stock: a transaction of this name has already committed or abort
 const USED_TWICE = /^stock: the name of the transaction is already in use/;
 
 test("a read-only server keeps an aborted branch prepared until it is writable", onlyMariaDb, async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL read_only = 1");
   t.after(() => admin.query("SET GLOBAL read_only = 0"));
-  await manager.server.abort(tx);
+  await observer.abort(tx);
   await until("the server has refused a rollback", async () => {
     const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
     return problem.includes("read-only; recovery will end the branch once");
   });
-  await until("recovery has tried it, too", async () => {
-    return (await manager.metrics.registry.metrics()).includes('_up{participant="stock"} 0');
-  });
-  const [found] = (await manager.server.list()).transactions;
+  await until("recovery has tried it, too", () => observer.recovery.healthOf("stock").isUp === false);
+  const [found] = (await observer.list()).transactions;
   assert.deepEqual([found?.tx, found?.state, found?.branches[0]?.state], [tx, "aborted", "prepared"]);
   await admin.query("SET GLOBAL read_only = 0");
   await untilNothingIsInDoubt();
@@ -44,7 +43,7 @@ test("a read-only server keeps an aborted branch prepared until it is writable",
 });
 
 test("the name of an open or prepared branch is refused, and that branch still commits", async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const first = await participant.begin(tx, limits);
   t.after(() => first.abandon());
   const useAgain = () => participant.begin(tx, limits);
@@ -57,7 +56,7 @@ test("the name of an open or prepared branch is refused, and that branch still c
 });
 
 test("a branch with the name of a committed one can neither prepare nor commit", async (t) => {
-  const tx = manager.newTx();
+  const tx = newTx();
   await (await prepared(tx)).settle("committed");
   for (const end of ["prepare", "commit"] as const) {
     const second = await participant.begin(tx, limits);

@@ -2,14 +2,21 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { parseTxId } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
+import { Administration } from "../administration.ts";
 import type { DistributedTransaction } from "../client/index.ts";
 import { addressOf, PooledClient, send, type Stock } from "../enlist/pools.fixture.ts";
+import { checkAt, newId, newTx } from "../observer.fixture.ts";
+import { candidatesOf } from "./directory.ts";
 import {
   admin,
   alice,
@@ -19,7 +26,7 @@ import {
   countItems,
   isMySql,
   limits,
-  manager,
+  observer,
   onlyMariaDb,
   onlyMySql,
   participant,
@@ -31,19 +38,20 @@ import {
   untilNothingIsInDoubt,
   withOneConnection,
 } from "./mariadb.fixture.ts";
+import { openParticipant } from "./open.ts";
 
 test(
   "a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts",
   onlyMariaDb,
   async () => {
-    const tx = manager.newTx();
+    const tx = newTx();
     const branch = await prepared(tx);
     await resetSession(branch);
-    await manager.commit(tx, "stock");
+    observer.commit(tx, "stock");
     // The server answers OK, so only the missing marker row shows that the commit was lost.
     await assert.rejects(branch.settle("committed"));
     assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
-    const state = async () => (await manager.server.show(tx))?.branches[0]?.state;
+    const state = async () => (await observer.list()).transactions[0]?.branches[0]?.state;
     await until("the loss is reported", async () => (await state()) === "contrary");
     await admin.end();
     await server.stop();
@@ -55,10 +63,10 @@ test(
 );
 
 test("a connection with a prepared branch is closed, not reused, and recovery commits", async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await prepared(tx);
   branch.abandon();
-  await manager.commit(tx, "stock");
+  observer.commit(tx, "stock");
   await untilNothingIsInDoubt();
   assert.equal(await countItems(), 1);
 });
@@ -67,13 +75,13 @@ test(
   "XAER_NOTA does not prove that a branch has ended while the session that prepared it is open",
   onlyMariaDb,
   async () => {
-    const tx = manager.newTx();
+    const tx = newTx();
     const branch = await prepared(tx);
     await assert.rejects(admin.query(`XA COMMIT '${tx}','stock'`), { code: "ER_XAER_NOTA" });
     await participant.settle(tx, "committed");
-    assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+    assert.deepEqual(await participant.inDoubt(), [tx]);
     assert.equal(await countItems(), 0);
-    await manager.commit(tx, "stock");
+    observer.commit(tx, "stock");
     // The server closes sessions that are idle in a transaction, so a client that hangs releases its locks soon.
     await untilNothingIsInDoubt();
     assert.equal(await countItems(), 1);
@@ -82,13 +90,13 @@ test(
 );
 
 test("branches on a read-only server stay pending until it is writable", onlyMariaDb, async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL read_only = 1");
-  await manager.commit(tx, "stock");
+  observer.commit(tx, "stock");
   await assert.rejects(participant.settle(tx, "committed"), /read-only; recovery will end the branch once/);
   await pause(500);
-  const [found] = (await manager.server.list()).transactions;
+  const [found] = (await observer.list()).transactions;
   assert.deepEqual([found?.tx, found?.branches[0]?.state], [tx, "prepared"]);
   await admin.query("SET GLOBAL read_only = 0");
   await untilNothingIsInDoubt();
@@ -99,7 +107,7 @@ test("storage engines other than InnoDB are refused, even if they accept XA", as
   const { url, password } = server;
   const engine = isMySql ? "MyISAM" : "Aria";
   await admin.query(`CREATE TABLE notes (id int) ENGINE=${engine}`);
-  const refusal = await manager.register({ name: "other", type: "mariadb", url }, password);
+  const refusal = await checkAt(url, password);
   assert.match(refusal, new RegExp(`the table notes is a table of ${engine}, and only InnoDB`));
   await admin.query("DROP TABLE notes");
 });
@@ -122,37 +130,36 @@ test("after a deadlock the transaction is rolled back and run again", async () =
   );
 });
 
-test("recovery finds a branch that an administrator rolled back against the decision", async () => {
-  const tx = manager.newTx();
-  (await prepared(tx)).abandon();
-  await manager.commit(tx, "stock");
-  await pause(20);
-  await admin.query(`XA ROLLBACK '${tx}','stock'`);
-  const state = async () => (await manager.server.show(tx))?.branches[0]?.state;
-  await until("the outcome is recorded", async () => (await state()) === "contrary");
-  assert.equal(await manager.server.acknowledge(tx), "");
+test("a branch that an administrator rolled back against the decision is listed", async () => {
+  const tx = newTx();
+  await (await prepared(tx)).settle("aborted");
+  observer.commit(tx, "stock");
+  assert.deepEqual((await observer.list()).transactions[0]?.branches, [{ participant: "stock", state: "contrary" }]);
+  observer.clear();
 });
 
 test("a transaction with no other participant commits in one phase, and its marker row is the decision", async () => {
   const { tx } = await transactions.commit(async (tx) => {
     await tx.stock.query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
+  assert.deepEqual([await countItems(), parseTxId(tx)!.decider], [1, "stock"]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
-test("the database that decides records the other participants", async () => {
+test("the database that decides records the other participants", async (t) => {
+  const operator = new Administration({ stock: addressOf(server), alice: alice.url });
+  t.after(() => operator.close());
   const work = (tx: DistributedTransaction<Stock>) =>
     Promise.all([tx.http("alice").add(-1), tx.stock.query("SELECT 1")]);
-  const { tx } = await transactions.commit(work, { decidedBy: "stock" });
+  const { tx } = await transactions.commit(work);
   alice.done.delete(tx);
   const lost = { participant: "alice", state: "contrary" };
-  assert.deepEqual((await manager.server.show(tx))?.branches.at(-1), lost);
-  assert.equal(await manager.server.acknowledge(tx), "");
+  assert.deepEqual((await operator.show(tx)).branches.at(-1), lost);
+  await operator.acknowledge(tx);
 });
 
 test("a query for the outcome of a one-phase commit aborts it unless it has committed", async () => {
-  const [done, late] = [manager.newTx(), manager.newTx()];
+  const [done, late] = [newId(), newId()];
   const first = await participant.begin(done, limits);
   await send(first, "INSERT INTO items VALUES ('lamp', 1)");
   assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
@@ -180,14 +187,14 @@ test("outcomes and recovery do not depend on the server's default for autocommit
   await admin.query("SET GLOBAL autocommit = 0");
   t.after(() => admin.query("SET GLOBAL autocommit = 1"));
   const fresh = withOneConnection(t);
-  assert.equal(await fresh.decide(manager.newTx()), "aborted");
-  const tx = manager.newTx();
+  assert.equal(await fresh.decide(newId()), "aborted");
+  const tx = newTx();
   (await prepared(tx)).abandon();
   await until("the branch has ended", async () => {
     await fresh.settle(tx, "aborted");
     return (await rows("XA RECOVER")).length === 0;
   });
-  const branch = await fresh.begin(manager.newTx(), limits);
+  const branch = await fresh.begin(newTx(), limits);
   await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   await branch.settle("aborted");
@@ -206,7 +213,7 @@ test("no statement of the application commits its branch alone", async () => {
 
 test("a cancellation does not trust the session's ID", async () => {
   // Without its lock, the session looks like a stranger that has the same ID on another server.
-  const branch = await participant.begin(manager.newTx(), { lockMs: 1000, idleMs: 60_000 });
+  const branch = await participant.begin(newTx(), { lockMs: 1000, idleMs: 60_000 });
   await send(branch, "DO RELEASE_ALL_LOCKS()");
   await branch["cancel"]();
   await branch.settle("aborted");
@@ -247,7 +254,7 @@ test("a prepared branch does not count as committed on a server that reads uncom
   await admin.query("SET GLOBAL TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
   t.after(() => admin.query("SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ"));
   const fresh = withOneConnection(t);
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await prepared(tx);
   const committed = await fresh.committed([tx]);
   await branch.settle("aborted");
@@ -255,7 +262,7 @@ test("a prepared branch does not count as committed on a server that reads uncom
 });
 
 test("close() waits for running transactions, and later ones are refused", async (t) => {
-  const closing = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint] });
+  const closing = new PooledClient<Stock>({ stock: addressOf(server) }, { participants: { alice: alice.url } });
   t.after(() => closing.close());
   let closed: Promise<void> | undefined;
   let attempts = 0;
@@ -276,7 +283,7 @@ test("a connection to a read-only server is not reused, since the address may le
   await admin.query("SET GLOBAL read_only = 1");
   t.after(() => admin.query("SET GLOBAL read_only = 0"));
   const session = async (): Promise<unknown> => {
-    const branch = await single.begin(manager.newTx(), limits);
+    const branch = await single.begin(newTx(), limits);
     const found = await send(branch, "SELECT connection_id()");
     await assert.rejects(send(branch, "INSERT INTO items VALUES ('lamp', 1)"), /read-only/);
     await branch.settle("aborted");
@@ -286,11 +293,9 @@ test("a connection to a read-only server is not reused, since the address may le
 });
 
 test("recovery reports no lost commits on a replica, and does not stay connected to it", async (t) => {
-  const { tx } = await transactions.commit(async (work) => {
-    await work.http("alice").add(-1);
-    await work.stock.query("INSERT INTO items VALUES ('lamp', 1)");
-  });
-  await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
+  const tx = newTx();
+  await (await prepared(tx)).settle("committed");
+  observer.commit(tx, "stock");
   await admin.query("SET GLOBAL read_only = 1");
   t.after(() => admin.query("SET GLOBAL read_only = 0"));
   const connections = async (): Promise<number> => {
@@ -300,39 +305,41 @@ test("recovery reports no lost commits on a replica, and does not stay connected
   await admin.query("DELETE FROM quorate_bank.branches WHERE branch = ?", [`${tx}.stock`]);
   const first = await connections();
   await until("recovery has polled on new connections", async () => (await connections()) > first + 12);
-  assert.deepEqual((await manager.server.list()).transactions, []);
+  assert.deepEqual((await observer.list()).transactions, []);
   await admin.query("SET GLOBAL read_only = 0");
-  await until("the loss is reported", () => manager.ledger.unfinished.has(tx));
-  assert.equal(await manager.server.acknowledge(tx), "");
+  assert.equal((await observer.list()).transactions[0]?.tx, tx);
+  observer.clear();
 });
 
 test("each request for a decision writes a row, so that it waits for a semi-synchronous replica", async () => {
-  const tx = manager.newTx();
+  const tx = newId();
   await (await participant.begin(tx, limits)).commit();
   const { length } = await rows("SELECT branch FROM quorate_bank.branches");
   assert.equal(await participant.decide(tx), "committed");
   assert.equal((await rows("SELECT branch FROM quorate_bank.branches")).length, length + 1);
 });
 
-test("a user that may not create tables can be registered if it may write the existing table", async () => {
+test("a user that may not create tables may take part if it may write the existing table", async () => {
   const { url, password } = server;
   await admin.query(`CREATE USER teller IDENTIFIED BY '${password}'`);
   await admin.query("GRANT SELECT ON bank.* TO teller");
   if (isMySql) await admin.query("GRANT XA_RECOVER_ADMIN ON *.* TO teller");
-  const teller = { name: "other", type: "mariadb", url: url.replace("bank@", "teller@") } as const;
-  assert.match(await manager.register(teller, password), /quorate schema transactions .* --grant teller/);
+  const teller = url.replace("bank@", "teller@");
+  assert.match(await checkAt(teller, password), /quorate schema transactions .* --grant teller/);
   await admin.query("GRANT SELECT, INSERT, DELETE ON quorate_bank.* TO teller");
-  assert.equal(await manager.register(teller, password), "");
-  assert.equal(await manager.server.unregister("other"), "");
+  assert.equal(await checkAt(teller, password), "");
 });
 
-test("a running node reads a changed password from its file", async () => {
+test("a running instance reads a changed password from its file", async (t) => {
   const { url, password } = server;
   await admin.query(`CREATE USER rotated IDENTIFIED BY '${password}'`);
   await admin.query("GRANT ALL ON *.* TO rotated");
-  const registration = { name: "other", type: "mariadb", url: url.replace("bank@", "rotated@") } as const;
-  assert.equal(await manager.register(registration, password), "");
-  const problem = async () => (await manager.server.list()).problems["other"] ?? "";
+  const file = path.join(temporaryDirectory(t), "password");
+  fs.writeFileSync(file, password);
+  const [rotated] = candidatesOf({ other: { url: url.replace("bank@", "rotated@"), secret: `file:${file}` } });
+  const other = await openParticipant(rotated!, 1);
+  t.after(() => other.close());
+  const problem = () => other.inDoubt().then(() => "", messageOf);
   assert.equal(await problem(), "");
   await admin.query("ALTER USER rotated IDENTIFIED BY 'changed'");
   await until("the old password is refused", async () => {
@@ -341,28 +348,27 @@ test("a running node reads a changed password from its file", async () => {
     for (const { id } of sessions) await admin.query(`KILL ${id}`).catch(() => {});
     return (await problem()).includes("the password is wrong");
   });
-  fs.writeFileSync(manager.passwordFile("other"), "changed");
-  await until("the node has connected again", async () => (await problem()) === "");
-  assert.equal(await manager.server.unregister("other"), "");
+  fs.writeFileSync(file, "changed");
+  await until("it has connected again", async () => (await problem()) === "");
 });
 
-test("a wrong password is reported when the participant is registered", async () => {
-  const registration = { name: "other", type: "mariadb", url: server.url } as const;
-  assert.match(await manager.register(registration, "wrong"), /the password is wrong/);
+test("a wrong password is reported at the first use", async () => {
+  const { url } = server;
+  assert.match(await checkAt(url, "wrong"), /the password is wrong/);
 });
 
 test("a deletion by a condition waits for prepared branches, and the removal of old marker rows does not", async () => {
-  const branch = await prepared(manager.newTx());
+  const branch = await prepared(newTx());
   await admin.query("SET SESSION innodb_lock_wait_timeout = 1");
   const byCondition = "DELETE FROM quorate_bank.branches WHERE state = 'refused' AND at < now()";
   await assert.rejects(admin.query(byCondition), { code: "ER_LOCK_WAIT_TIMEOUT" });
   // If `forget` waited for the open branch, it would fail with a lock timeout.
-  await participant.forget([manager.newTx()], 0);
+  await participant.forget([newTx()], 0);
   await branch.settle("aborted");
 });
 
 test("the server rolls back the branch of a client that hangs before it prepares", async () => {
-  const branch = await participant.begin(manager.newTx(), limits);
+  const branch = await participant.begin(newTx(), limits);
   await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await admin.query("SET SESSION innodb_lock_wait_timeout = 30");
   await admin.query("INSERT INTO items VALUES ('lamp', 2)");
@@ -373,7 +379,7 @@ test("the server rolls back the branch of a client that hangs before it prepares
 test("a released connection does not keep the time limit of its branch", async (t) => {
   const single = withOneConnection(t);
   const connectionOfBranch = async (): Promise<unknown> => {
-    const branch = await single.begin(manager.newTx(), { lockMs: 1000, idleMs: 2000 });
+    const branch = await single.begin(newTx(), { lockMs: 1000, idleMs: 2000 });
     const found = await send(branch, "SELECT connection_id()");
     await branch.settle("aborted");
     return found;
@@ -384,7 +390,7 @@ test("a released connection does not keep the time limit of its branch", async (
 });
 
 test("recovery commits a prepared branch while the session that prepared it is open", onlyMySql, async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await prepared(tx);
   await participant.settle(tx, "committed");
   assert.equal(await countItems(), 1);
@@ -392,7 +398,7 @@ test("recovery commits a prepared branch while the session that prepared it is o
 });
 
 test("a read-only server commits a prepared branch", onlyMySql, async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL super_read_only = 1");
   try {
@@ -407,14 +413,14 @@ test("a user without the privilege to list prepared branches is refused", onlyMy
   const { url, password } = server;
   await admin.query(`CREATE USER clerk IDENTIFIED BY '${password}'`);
   await admin.query("GRANT ALL ON bank.* TO clerk");
-  const clerk = { name: "other", type: "mariadb", url: url.replace("bank@", "clerk@") } as const;
-  assert.match(await manager.register(clerk, password), /GRANT XA_RECOVER_ADMIN ON \*\.\* TO clerk/);
+  const clerk = url.replace("bank@", "clerk@");
+  assert.match(await checkAt(clerk, password), /GRANT XA_RECOVER_ADMIN ON \*\.\* TO clerk/);
 });
 
 test("an address that works only while the server has cached the login is refused", onlyMySql, async () => {
   const { password, authority: ca } = server;
   const plain = server.url.split("?")[0]!;
-  const register = (url: string) => manager.register({ name: "other", type: "mariadb", url }, password);
+  const register = (url: string) => checkAt(url, password);
   await (await mysql.createConnection({ uri: plain, password })).end();
   assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
   await admin.query("FLUSH PRIVILEGES");
@@ -430,7 +436,7 @@ test("an address that works only while the server has cached the login is refuse
 
 test("destroy ends the calls on a connection that hangs", async (t) => {
   const { single, hang } = await behindProxy(t);
-  const branch = await single.begin(manager.newTx(), limits);
+  const branch = await single.begin(newTx(), limits);
   hang();
   const ended = Promise.allSettled([send(branch, "SELECT 1"), single.close()]);
   single.destroy();
@@ -449,5 +455,5 @@ test("a server that does not sync its commits causes a warning", async (t) => {
 test("a read of marker rows stops waiting for a table lock", onlyMariaDb, async (t) => {
   await admin.query("LOCK TABLES quorate_bank.branches WRITE");
   t.after(() => admin.query("UNLOCK TABLES"));
-  await assert.rejects(participant.committed([manager.newTx()]), /Lock wait timeout/);
+  await assert.rejects(participant.committed([newTx()]), /Lock wait timeout/);
 });

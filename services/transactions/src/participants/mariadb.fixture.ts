@@ -1,6 +1,5 @@
-/** A MariaDB or MySQL server that is registered as `stock` and a service `alice`, for all tests of the importing file. */
+/** A MariaDB or MySQL server named `stock` and a service `alice`, for all tests of the importing file. */
 
-import assert from "node:assert/strict";
 import { after, before, beforeEach, type TestContext, type TestOptions } from "node:test";
 
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
@@ -9,7 +8,8 @@ import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import type { Transactions } from "../client/index.ts";
 import { addressOf, PooledClient, send, type Stock } from "../enlist/pools.fixture.ts";
-import { Account, type Manager, startManager } from "../services.fixture.ts";
+import { Observer } from "../observer.fixture.ts";
+import { Account, collecting } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";
@@ -21,20 +21,21 @@ export const onlyMySql: TestOptions = { skip: !isMySql && "MariaDB behaves diffe
 export const server: MariaDbServer = new MariaDbServer();
 export const alice: Account = new Account(100);
 export const limits: BranchLimits = { lockMs: 1000, idleMs: 2000 };
-export let manager: Manager;
+export let observer: Observer;
 export let transactions: Transactions<Stock>;
 export let participant: MariaDbParticipant;
 export let admin: mysql.Connection;
 
 before(async () => {
   await server.start();
-  manager = await startManager();
   await alice.start();
-  const { register } = manager;
   const { url, password } = server;
-  assert.equal(await register({ name: "stock", type: "mariadb", url }, password), "");
-  assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new PooledClient<Stock>({ stock: addressOf(server) }, { endpoints: [manager.endpoint], retry: true });
+  observer = new Observer({ stock: addressOf(server), alice: alice.url });
+  await observer.directory.check("stock");
+  transactions = new PooledClient<Stock>(
+    { stock: addressOf(server) },
+    { participants: { alice: alice.url }, retry: true, logger: collecting([]) },
+  );
   participant = new MariaDbParticipant({ name: "stock", url, password, connections: 4 });
   await connectAdmin();
   await admin.query("CREATE TABLE items (name varchar(20) PRIMARY KEY, count int) ENGINE=InnoDB");
@@ -49,7 +50,7 @@ after(async () => {
   await admin.end();
   await participant.close();
   await transactions.close();
-  await manager.stop();
+  await observer.stop();
   await alice.stop();
   await server.remove();
 });
@@ -107,7 +108,7 @@ export function resetSession(branch: MariaDbBranch): Promise<void> {
 
 export function untilNothingIsInDoubt(): Promise<unknown> {
   return until("nothing is in doubt", async () => {
-    return (await manager.server.list()).transactions.length === 0;
+    return (await observer.list()).transactions.length === 0;
   });
 }
 

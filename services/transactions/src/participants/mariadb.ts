@@ -72,8 +72,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_ACCESS_DENIED_ERROR: "the password is wrong, or the user may not connect",
   ER_DBACCESS_DENIED_ERROR: "the user may not use the database: grant it",
   ER_BAD_DB_ERROR: "the database does not exist: create it",
-  ER_NO_SUCH_TABLE:
-    "a table of Quorate is missing: check the address, run quorate schema transactions, and with a cluster repeat quorate tx add",
+  ER_NO_SUCH_TABLE: "a table of Quorate is missing: check the address, or run quorate schema transactions",
   ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; recovery will end the branch once it is writable",
   ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
@@ -104,7 +103,7 @@ export class MariaDbParticipant implements Participant, Database {
   private readonly hasPassword: boolean;
   private readonly url: URL;
   private readonly identity: string | undefined;
-  /** The sockets of our own connections that have been verified to lead to the registered database. */
+  /** The sockets of our own connections that have been verified to lead to the checked database. */
   private readonly identified = new WeakSet<object>();
   /** The sessions that may run branches. */
   private readonly admitted = new WeakMap<object, MariaDbSession>();
@@ -199,12 +198,12 @@ export class MariaDbParticipant implements Participant, Database {
     return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])));
   }
 
-  async inDoubt(ledger: string): Promise<readonly TxId[]> {
+  async inDoubt(): Promise<readonly TxId[]> {
     // An XA name has two parts: the transaction, then the participant.
     return (await this.preparedBranches()).flatMap(({ data, gtrid_length: length }) => {
       const name = data.toString("latin1");
       const branch = branchId(name.slice(0, length), name.slice(length));
-      return txOfBranch(branch, this.name, ledger) ?? [];
+      return txOfBranch(branch, this.name) ?? [];
     });
   }
 
@@ -265,8 +264,8 @@ export class MariaDbParticipant implements Participant, Database {
     throw new ParticipantError(this.name, reason);
   }
 
-  markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
-    return this.oldMarkers.followers(ledger, olderThanMs);
+  markers(olderThanMs: number): Promise<readonly TxId[]> {
+    return this.oldMarkers.followers(olderThanMs);
   }
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
@@ -276,7 +275,7 @@ export class MariaDbParticipant implements Participant, Database {
       [`q.${ledger}.%`],
     );
     return rows.flatMap(({ branch, state }) => {
-      const tx = txOfBranch(branch, this.name, ledger);
+      const tx = txOfBranch(branch, this.name);
       return tx === undefined ? [] : [{ tx, isDecision: state === "decides" }];
     });
   }
@@ -382,7 +381,7 @@ export class MariaDbParticipant implements Participant, Database {
   }
 
   /**
-   * Takes a connection from the pool. On first use, verifies that it leads to the registered database.
+   * Takes a connection from the pool. On first use, verifies that it leads to the checked database.
    * @throws the driver's error, or ParticipantError if the connection leads to another database
    */
   private async connect(): Promise<PoolConnection> {

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { DATABASE_LEDGERS } from "@quorate/commit/ledger";
 import { until } from "@quorate/testkit/wait";
 
 import { administer, createDatabase, SERVERS, urlOf } from "./databases.fixture.ts";
@@ -42,7 +41,7 @@ for (const type of ["postgres", "mariadb"] as const) {
     };
     const before = await reads();
     for (let old: readonly string[] | undefined; old?.length !== 0;) {
-      old = await shop.markers(DATABASE_LEDGERS, DAY_MS);
+      old = await shop.markers(DAY_MS);
       await shop.forget(old, DAY_MS);
     }
     await shop.close();

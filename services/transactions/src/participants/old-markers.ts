@@ -27,16 +27,16 @@ export class OldMarkers {
     this.table = table;
   }
 
-  /** Returns some of the oldest transactions of a ledger whose branches here have followed a decision to commit. */
-  async followers(ledger: string, ageMs: number): Promise<readonly TxId[]> {
+  /** Returns some of the oldest transactions whose branches here have followed a decision to commit. */
+  async followers(ageMs: number): Promise<readonly TxId[]> {
     const { participant, table } = this;
-    const condition = `state = 'follows' AND branch LIKE ${table.literal(branchId(`q.${ledger}.%`, participant))}`;
+    const condition = `state = 'follows' AND branch LIKE ${table.literal(branchId("q.%", participant))}`;
     const branches: string[] = [];
     for (const prefix of await this.prefixes()) {
       if (branches.length < BATCH)
         branches.push(...(await this.read(prefix, endOfOld(prefix, ageMs), condition, ageMs)));
     }
-    return branches.flatMap((branch) => txOfBranch(branch, participant, ledger) ?? []);
+    return branches.flatMap((branch) => txOfBranch(branch, participant) ?? []);
   }
 
   /**

@@ -2,7 +2,6 @@
 
 import fs from "node:fs";
 
-import { type ParticipantType, type Registration } from "@quorate/commit/ledger";
 import { messageOf } from "@quorate/kernel";
 import { installCommand, type OptionalPackage, packageFault } from "@quorate/service/optional-packages";
 
@@ -11,25 +10,33 @@ import type { MariaDbParticipant } from "./mariadb.ts";
 import { codeOf, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import type { PasswordFunction } from "./passwords.ts";
 import type { PostgresParticipant } from "./postgres.ts";
-import type { RemoteKeyspace } from "./remote-keyspace.ts";
 
 /** A participant of any type. Its `type` field says which. */
 export type OpenParticipant = ParticipantTypes[ParticipantType];
 
-/** A participant that has not been registered yet, and so has no identity. */
-export interface Candidate extends Omit<Registration, "identity"> {
-  /** The application's `secret`, if that is a function. It cannot be registered with a cluster. */
+type ParticipantType = keyof ParticipantTypes;
+
+/** A participant as the application has configured it. It has not been checked yet, and so has no identity. */
+export interface Candidate {
+  readonly name: string;
+  readonly type: ParticipantType;
+  readonly url: string;
+  /** Where the password is: `env:NAME`, `file:PATH`, or "" if it is in the URL or there is none. */
+  readonly secret: string;
+  /** The application's `secret`, if that is a function. */
   readonly newPassword?: PasswordFunction | undefined;
 }
 
-/** What is needed to open a participant. If it includes an identity, every connection is verified against it. */
-export type Openable = Candidate & Partial<Registration>;
+/** What is needed to open a participant. */
+export interface Openable extends Candidate {
+  /** The identity that the participant has reported in its check. Every connection is verified against it. */
+  readonly identity?: string;
+}
 
 interface ParticipantTypes {
   readonly postgres: PostgresParticipant;
   readonly mariadb: MariaDbParticipant;
   readonly http: HttpParticipant;
-  readonly keyspace: RemoteKeyspace;
 }
 
 const LOAD: {
@@ -38,13 +45,11 @@ const LOAD: {
   postgres: async (options) => new (await import("./postgres.ts")).PostgresParticipant(options),
   mariadb: async (options) => new (await import("./mariadb.ts")).MariaDbParticipant(options),
   http: async (options) => new (await import("./http.ts")).HttpParticipant(options),
-  keyspace: async (options) => new (await import("./remote-keyspace.ts")).RemoteKeyspace(options),
 };
 const DRIVERS: Readonly<Record<ParticipantType, readonly OptionalPackage[]>> = {
   postgres: ["pg"],
   mariadb: ["mysql2"],
   http: [],
-  keyspace: [],
 };
 const SCHEMES = new Map<string, ParticipantType>([
   ["postgres", "postgres"],
@@ -53,8 +58,6 @@ const SCHEMES = new Map<string, ParticipantType>([
   ["mariadb", "mariadb"],
   ["http", "http"],
   ["https", "http"],
-  ["quorate", "keyspace"],
-  ["quorates", "keyspace"],
 ]);
 /** How long a password from a file or an environment variable is cached before it is read again. */
 const SECRET_MS = 1000;
@@ -63,19 +66,14 @@ const SECRET_MS = 1000;
 export function typeOf(name: string, url: string): ParticipantType {
   const type = SCHEMES.get(/^([a-z]+):/.exec(url)?.[1] ?? "");
   if (type !== undefined) return type;
-  const schemes = "postgres:, mysql:, http:, https:, quorate: or quorates:";
-  throw new TypeError(`${name}: its address must begin with ${schemes}`);
+  throw new TypeError(`${name}: its address must begin with postgres:, mysql:, http: or https:`);
 }
 
-/** @throws ParticipantError if the driver is missing or too old, or the address or password is missing. */
+/** @throws ParticipantError if the driver is missing or too old, or the password is missing. */
 export async function openParticipant(
   { name, type, url, secret, newPassword, identity }: Openable,
   connections: number,
 ): Promise<OpenParticipant> {
-  if (url === "") {
-    const remedy = `new Transactions({ participants: { ${name}: { url } } })`;
-    throw new ParticipantError(name, `only operators may read its address from the cluster: ${remedy}`);
-  }
   const current = followSecret(name, secret);
   const fault = packageFault(DRIVERS[type]);
   if (fault !== undefined) throw new ParticipantError(name, fault);
@@ -116,7 +114,7 @@ function followSecret(participant: string, secret: string): () => string | undef
   };
 }
 
-/** Reads a password from the variable or file in {@link Registration.secret}. */
+/** Reads a password from the variable or file in {@link Candidate.secret}. */
 function readSecret(participant: string, secret: string): string | undefined {
   if (secret === "") return undefined;
   const place = secret.slice(secret.indexOf(":") + 1);
@@ -125,7 +123,7 @@ function readSecret(participant: string, secret: string): string | undefined {
     if (value !== undefined) return value;
     throw new ParticipantError(
       participant,
-      `the variable ${place} with its password is not set: it must be in the environment of every node and client`,
+      `the variable ${place} with its password is not set: set it in the environment of this process`,
     );
   }
   try {

@@ -12,7 +12,7 @@ import { TimeLimit, within } from "../time.ts";
  * Converts an interface of the commit protocol, whose methods return a `Reply`, into one whose methods return promises.
  * Participants implement the latter.
  */
-export type Promised<Port> = { [Name in keyof Port]: PromisedMethod<Port[Name]> };
+type Promised<Port> = { [Name in keyof Port]: PromisedMethod<Port[Name]> };
 type PromisedMethod<Method> = Method extends (...values: infer Values) => Reply<infer T>
   ? (...values: Values) => Promise<T>
   : Method;
@@ -22,10 +22,9 @@ export type Branch = Promised<ResourceBranch>;
 export interface Participant extends Promised<Resource> {
   /**
    * Checks that the database or service can take part, and creates its tables. Resolves to its identity.
-   * @param ledger - The name of the ledger that registers it.
    * @throws ParticipantError with the setting to change
    */
-  check(ledger: string): Promise<string>;
+  check(): Promise<string>;
   /** False while the settings of the server turn prepared transactions off. */
   canPrepare?(): Promise<boolean>;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
@@ -50,8 +49,8 @@ export interface ParticipantOptions {
   readonly name: string;
   readonly url: string;
   /**
-   * The identity of the database as it was registered. Each new connection must lead to a database with this identity.
-   * It is undefined before the registration.
+   * The identity of the database as its check has found it. Each new connection must lead to a database with this identity.
+   * It is undefined before that check.
    */
   readonly identity?: string | undefined;
   /** The current password. It may change, so participants read it again for each new connection. */

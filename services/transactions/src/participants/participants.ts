@@ -1,37 +1,29 @@
-/**
- * The connections to the registered participants. Each is opened when it is first used, and reopened when its
- * registration changes.
- */
+/** The connections to the participants. Each is opened when it is first used, and reopened after a new check. */
 
 import { type Openable, type OpenParticipant, openParticipant } from "./open.ts";
 import { ParticipantError, shutDown } from "./participant.ts";
 
 export class Participants {
-  private readonly registered: ReadonlyMap<string, Openable>;
+  private readonly all: ReadonlyMap<string, Openable>;
   private readonly connections: number;
   private readonly open = new Map<
     string,
-    { readonly registration: Openable; readonly participant: Promise<OpenParticipant> }
+    { readonly openable: Openable; readonly participant: Promise<OpenParticipant> }
   >();
   private isClosed = false;
 
   /** @param connections - Maximum number of connections to each participant. */
-  constructor(registered: ReadonlyMap<string, Openable>, connections: number) {
-    this.registered = registered;
+  constructor(all: ReadonlyMap<string, Openable>, connections: number) {
+    this.all = all;
     this.connections = connections;
   }
 
   get names(): readonly string[] {
-    return [...this.registered.keys()];
+    return [...this.all.keys()];
   }
 
   has(name: string): boolean {
-    return this.registered.has(name);
-  }
-
-  /** Whether a key space of another cluster is registered under the name. */
-  isKeyspace(name: string): boolean {
-    return this.registered.get(name)?.type === "keyspace";
+    return this.all.has(name);
   }
 
   /**
@@ -40,15 +32,15 @@ export class Participants {
    */
   get(name: string): Promise<OpenParticipant | undefined> {
     if (this.isClosed) return Promise.reject(new ParticipantError(name, "its connections are closed"));
-    const registration = this.registered.get(name);
+    const openable = this.all.get(name);
     const known = this.open.get(name);
-    if (known !== undefined && known.registration === registration) return known.participant;
+    if (known !== undefined && known.openable === openable) return known.participant;
     this.open.delete(name);
     // Running calls finish on the old connections.
     void known?.participant.then((participant) => participant.close()).catch(() => {});
-    if (registration === undefined) return Promise.resolve(undefined);
-    const participant = openParticipant(registration, this.connections);
-    this.open.set(name, { registration, participant });
+    if (openable === undefined) return Promise.resolve(undefined);
+    const participant = openParticipant(openable, this.connections);
+    this.open.set(name, { openable, participant });
     // Do not cache a failure to open, because a missing password may be available at the next attempt.
     participant.catch(() => this.open.delete(name));
     return participant;

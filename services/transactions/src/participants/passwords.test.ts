@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
-import path from "node:path";
 import { test } from "node:test";
 
-import { startManager } from "../services.fixture.ts";
+import { messageOf } from "@quorate/kernel";
+
+import { checkParticipant } from "./check.ts";
 
 const VARIABLE = "QUORATE_TEST_BILLING_PASSWORD";
 const PASSWORD = "correct-horse-battery";
 
-test("a password from a variable reaches the service, and is not in the data directory", async (t) => {
+test("a password from a variable reaches the service", async (t) => {
   const service = http.createServer(({ headers }, response) => {
     const isKnown = headers.authorization === `Bearer ${PASSWORD}`;
     response
@@ -19,26 +19,17 @@ test("a password from a variable reaches the service, and is not in the data dir
       .end(isKnown ? '{"identity":"billing","txs":[]}' : '{"error":"wrong password"}');
   });
   await once(service.listen(0, "127.0.0.1"), "listening");
-  const manager = await startManager();
   t.after(async () => {
     delete process.env[VARIABLE];
-    await manager.stop();
     service.close().closeAllConnections();
   });
   const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}`;
-  const register = async (): Promise<string> => {
-    const registration = { name: "billing", type: "http", url, secret: `env:${VARIABLE}` } as const;
-    return JSON.stringify(await manager.server.register(registration));
-  };
+  const billing = { name: "billing", type: "http", url, secret: `env:${VARIABLE}` } as const;
+  const check = () => checkParticipant(billing).then(({ identity }) => identity, messageOf);
 
-  assert.match(await register(), /the variable \w+ with its password is not set/);
+  assert.match(await check(), /the variable \w+ with its password is not set/);
   process.env[VARIABLE] = "another";
-  assert.match(await register(), /wrong password/);
+  assert.match(await check(), /wrong password/);
   process.env[VARIABLE] = PASSWORD;
-  assert.equal(await register(), '{"warnings":[]}');
-
-  const log = path.join(path.dirname(manager.passwordFile("billing")), "wal");
-  const files = fs.readdirSync(log).map((name) => fs.readFileSync(path.join(log, name)));
-  const isStored = (text: string): boolean => files.some((file) => file.includes(text));
-  assert.deepEqual([isStored(VARIABLE), isStored(PASSWORD)], [true, false]);
+  assert.equal(await check(), "billing");
 });

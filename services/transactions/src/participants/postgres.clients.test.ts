@@ -2,38 +2,47 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import path from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { branchId } from "@quorate/commit/ledger";
+import { branchId, parseTxId } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import type { DistributedTransaction, Transactions } from "../client/index.ts";
 import { addressOf, type Orders, PooledClient, send } from "../enlist/pools.fixture.ts";
-import { Account, type Manager, startManager } from "../services.fixture.ts";
+import { checkAt, newId, newTx, Observer } from "../observer.fixture.ts";
+import { Account, collecting } from "../services.fixture.ts";
+import { candidatesOf } from "./directory.ts";
+import { openParticipant } from "./open.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 const server = new PostgresServer();
 const alice = new Account(100);
 const limits = { lockMs: 1000, idleMs: 5000 };
-let manager: Manager;
+let observer: Observer;
 let transactions: Transactions<Orders>;
+/** A client in which another database of the server decides, so that `orders` has to prepare. */
+let preparing: Transactions<Orders>;
 let participant: PostgresParticipant;
 
 before(async () => {
   await server.start();
-  manager = await startManager();
   await alice.start();
-  const { register } = manager;
   const { url, password } = server;
-  assert.equal(await register({ name: "orders", type: "postgres", url }, password), "");
-  assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
+  observer = new Observer({ orders: addressOf(server), alice: alice.url });
+  await observer.directory.check("orders");
   transactions = new PooledClient<Orders>(
     { orders: addressOf(server) },
-    { endpoints: [manager.endpoint], retry: true },
+    { participants: { alice: alice.url }, retry: true, logger: collecting([]) },
   );
+  const both = { orders: addressOf(server), last: addressOf(server).replace(/bank$/, "postgres") };
+  preparing = new PooledClient<Orders>(both, { participants: { alice: alice.url }, logger: collecting([]) });
+  await preparing.run(async () => {});
   participant = new PostgresParticipant({ name: "orders", url, password, connections: 4 });
   await query("CREATE TABLE items (name text PRIMARY KEY, count int)");
 });
@@ -45,8 +54,8 @@ beforeEach(async () => {
 
 after(async () => {
   await participant.close();
-  await transactions.close();
-  await manager.stop();
+  await Promise.all([transactions.close(), preparing.close()]);
+  await observer.stop();
   await alice.stop();
   await server.remove();
 });
@@ -84,11 +93,14 @@ test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an er
   assert.equal((await client.query("PREPARE TRANSACTION 'x'")).command, "ROLLBACK");
   await client.end();
 
-  const work = transactions.run(async (tx) => {
-    await tx.http("alice").add(-1);
-    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
-    await tx.orders.query("SELECT 1/0").catch(() => {});
-  });
+  const work = preparing.run(
+    async (tx) => {
+      await tx.http("alice").add(-1);
+      await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
+      await tx.orders.query("SELECT 1/0").catch(() => {});
+    },
+    { decidedBy: "last" },
+  );
   await assert.rejects(work, /current transaction is aborted/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
 });
@@ -103,7 +115,7 @@ test("a transaction that the application has ended itself is not regarded as pre
 });
 
 test("the name of a prepared transaction has no character that a driver removes", async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await participant.begin(tx, limits);
   await branch.prepare();
   const { rows } = await query("SELECT gid FROM pg_prepared_xacts");
@@ -114,7 +126,7 @@ test("the name of a prepared transaction has no character that a driver removes"
 });
 
 test("a name that is used twice is refused by the database", async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const [first, second] = [await participant.begin(tx, limits), await participant.begin(tx, limits)];
   await first.prepare();
   await assert.rejects(second.prepare(), /lock timeout|already in use/);
@@ -126,12 +138,12 @@ test("a name that is used twice is refused by the database", async () => {
 test("a prepared transaction that waits for a missing standby cannot be rolled back until the wait ends", async () => {
   await query("ALTER SYSTEM SET synchronous_standby_names = 's1'", "SELECT pg_reload_conf()");
   await pause(200);
-  const work = transactions.run(
+  const work = preparing.run(
     async (tx) => {
       await tx.http("alice").add(-1);
       await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
     },
-    { timeoutMs: 1000 },
+    { timeoutMs: 1000, decidedBy: "last" },
   );
   await assert.rejects(work, /time limit/);
   const [{ gid }] = (await query("SELECT gid FROM pg_prepared_xacts")).rows;
@@ -154,19 +166,19 @@ test("a prepare or commit succeeds with a warning if its wait for the standby is
   t.after(reset);
   await query("ALTER SYSTEM SET synchronous_standby_names = 's1'", reload);
   await until("the setting applies, and a commit is unknown", async () => {
-    const decider = await participant.begin(manager.newTx(), limits);
+    const decider = await participant.begin(newId(), limits);
     const outcome = await cancelled(decider.commit());
     decider.abandon();
     return outcome === "unknown";
   });
-  const follower = await participant.begin(manager.newTx(), limits);
+  const follower = await participant.begin(newTx(), limits);
   await assert.rejects(cancelled(follower.prepare()), /standby was cancelled/);
   await reset();
   await follower.settle("aborted");
 });
 
 test("a serializable reader fails after a restart until recovery has ended the transaction", async () => {
-  const tx = manager.newTx(4000);
+  const tx = newTx(4000);
   const branch = await participant.begin(tx, limits);
   await send(branch, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
   await send(branch, "SELECT sum(count) FROM items");
@@ -182,18 +194,15 @@ test("a serializable reader fails after a restart until recovery has ended the t
 });
 
 test("a database that restarts between prepare and commit commits", async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await participant.begin(tx, limits);
   await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
   await server.kill();
   await server.start();
   await assert.rejects(branch.settle("committed"));
-  const { server: coordinator } = manager;
-  await manager.commit(tx, "orders");
-  await until("recovery has ended the branch", async () => {
-    return (await coordinator.list()).transactions.length === 0;
-  });
+  observer.commit(tx, "orders");
+  await untilNothingIsPrepared();
   assert.equal(await countItems(), 1);
 });
 
@@ -201,12 +210,12 @@ test("a transaction with no other participant commits in one phase, and its mark
   const { tx } = await transactions.commit(async (tx) => {
     await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
+  assert.deepEqual([await countItems(), parseTxId(tx)!.decider], [1, "orders"]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
 test("a query for the outcome of a one-phase commit aborts it unless it has committed", async () => {
-  const [done, late] = [manager.newTx(), manager.newTx()];
+  const [done, late] = [newId(), newId()];
   const first = await participant.begin(done, limits);
   await send(first, "INSERT INTO items VALUES ('lamp', 1)");
   assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
@@ -230,30 +239,29 @@ test("a database that is killed while it commits in one phase commits once", asy
   assert.equal(await countItems(), 1);
 });
 
-test("a database decides for the other participants if the application requests it", async () => {
+test("a database decides for the other participants", async () => {
   const work = async (tx: DistributedTransaction<Orders>): Promise<void> => {
     await tx.http("alice").add(-10);
     await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   };
-  const result = await transactions.commit(work, { decidedBy: "orders" });
+  const result = await transactions.commit(work);
   assert.deepEqual([result.pending, await countItems(), alice.balance], [[], 1, 90]);
   assert.equal(await transactions.outcome(result.tx), "committed");
   // The run fails with a duplicate key, because the item already exists.
-  await assert.rejects(transactions.run(work, { decidedBy: "orders" }), { code: "23505" });
+  await assert.rejects(transactions.run(work), { code: "23505" });
   assert.deepEqual([alice.prepared.size, alice.balance], [0, 90]);
-  const other = transactions.run((tx) => tx.http("alice").add(1), { decidedBy: "alice" });
-  await assert.rejects(other, /alice cannot decide/);
 });
 
 test("recovery gets the outcome of a failed client's transaction from the database that decides", async () => {
-  const [done, left] = [manager.newTx(), manager.newTx(1000)];
+  const { ledger } = await observer.directory.check("orders");
+  const [done, left] = [newId(60_000, ledger), newId(1000, ledger)];
   const branch = await participant.begin(done, limits);
   assert.equal(await branch.commit(), "committed");
   alice.prepared.set(`${done}.orders`, -10).set(`${left}.orders`, -20);
   await until("nothing is prepared", () => alice.prepared.size === 0);
   assert.equal(alice.balance, 90);
   assert.equal(await transactions.outcome(`${left}.orders`), "aborted");
-  const { transactions: listed } = await manager.server.list();
+  const { transactions: listed } = await observer.list();
   assert.deepEqual(listed, []);
 });
 
@@ -264,7 +272,7 @@ test("a decision survives a crash of a database with synchronous_commit=off", as
     await tx.http("alice").add(-10);
     await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
   };
-  await transactions.run(work, { decidedBy: "orders" });
+  await transactions.run(work);
   await server.kill();
   await server.start();
   assert.deepEqual([await countItems(), alice.balance], [1, 90]);
@@ -285,7 +293,7 @@ test("a branch that sets a role and a search path is prepared as the user of the
   const app = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
   t.after(() => app.close());
   for (const scope of ["LOCAL", "SESSION"]) {
-    const tx = manager.newTx();
+    const tx = newTx();
     const branch = await app.begin(tx, limits);
     try {
       await send(branch, `SET ${scope} ROLE tenant; SET ${scope} search_path = tenant`);
@@ -384,7 +392,7 @@ test("a reused connection keeps the role that its address sets", async (t) => {
   const single = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
   t.after(() => single.close());
   for (let round = 0; round < 2; round++) {
-    const branch = await single.begin(manager.newTx(), limits);
+    const branch = await single.begin(newTx(), limits);
     const rows = await branch.link.rows("SELECT current_user");
     await branch.prepare();
     await branch.settle("aborted");
@@ -393,7 +401,7 @@ test("a reused connection keeps the role that its address sets", async (t) => {
 });
 
 test("a standby lists no prepared transactions, and their branches stay pending until its promotion", async () => {
-  const tx = manager.newTx();
+  const tx = newTx();
   const branch = await participant.begin(tx, limits);
   await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
   await branch.prepare();
@@ -403,13 +411,13 @@ test("a standby lists no prepared transactions, and their branches stay pending 
   await server.start();
   try {
     assert.equal((await query("SELECT FROM pg_prepared_xacts")).rowCount, 0);
-    await manager.commit(tx, "orders");
-    assert.match((await manager.server.list()).problems["orders"] ?? "", /is a standby/);
+    observer.commit(tx, "orders");
+    assert.match((await observer.list()).problems["orders"] ?? "", /is a standby/);
     // A connection to a standby is not reused, since the address may lead to the primary later.
     const { url, password } = server;
     const single = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
     const session = async (): Promise<unknown> => {
-      const reader = await single.begin(manager.newTx(), limits);
+      const reader = await single.begin(newTx(), limits);
       const rows = await reader.link.rows("SELECT pg_backend_pid()::text");
       await assert.rejects(send(reader, "DELETE FROM items"), { code: "25006" });
       await reader.settle("aborted");
@@ -417,7 +425,6 @@ test("a standby lists no prepared transactions, and their branches stay pending 
     };
     assert.notDeepEqual(await session(), await session());
     await single.close();
-    assert.equal(manager.ledger.decision(tx)?.branches[0]?.state, "pending");
   } finally {
     await query("SELECT pg_promote()");
   }
@@ -425,35 +432,35 @@ test("a standby lists no prepared transactions, and their branches stay pending 
   assert.equal(await countItems(), 1);
 });
 
-test("a user that may not create tables can be registered if it may write the existing table", async () => {
+test("a user that may not create tables may take part if it may write the existing table", async () => {
   const { url, password } = server;
   await query(`CREATE ROLE clerk LOGIN PASSWORD '${password}'`);
-  const clerk = { name: "other", type: "postgres", url: url.replace("bank@", "clerk@") } as const;
-  assert.match(await manager.register(clerk, password), /the user lacks a privilege/);
+  const clerk = url.replace("bank@", "clerk@");
+  assert.match(await checkAt(clerk, password), /the user lacks a privilege/);
   await query("GRANT SELECT, INSERT, UPDATE, DELETE ON quorate_tx.branches TO clerk");
-  assert.equal(await manager.register(clerk, password), "");
-  assert.equal(await manager.server.unregister("other"), "");
+  assert.equal(await checkAt(clerk, password), "");
 });
 
-test("a running node reads a changed password from its file", async () => {
+test("a running instance reads a changed password from its file", async (t) => {
   const { url, password } = server;
   await query(`CREATE ROLE rotated SUPERUSER LOGIN PASSWORD '${password}'`);
-  const registration = { name: "other", type: "postgres", url: url.replace("bank@", "rotated@") } as const;
-  assert.equal(await manager.register(registration, password), "");
-  const problem = async () => (await manager.server.list()).problems["other"] ?? "";
+  const file = path.join(temporaryDirectory(t), "password");
+  fs.writeFileSync(file, password);
+  const [rotated] = candidatesOf({ other: { url: url.replace("bank@", "rotated@"), secret: `file:${file}` } });
+  const other = await openParticipant(rotated!, 1);
+  t.after(() => other.close());
+  const problem = () => other.inDoubt().then(() => "", messageOf);
   assert.equal(await problem(), "");
   await query("ALTER ROLE rotated PASSWORD 'changed'");
   await until("the old password is refused", async () => {
     await query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'rotated'");
     return (await problem()).includes("the password is wrong");
   });
-  fs.writeFileSync(manager.passwordFile("other"), "changed");
-  await until("the node has connected again", async () => (await problem()) === "");
-  assert.equal(await manager.server.unregister("other"), "");
+  fs.writeFileSync(file, "changed");
+  await until("it has connected again", async () => (await problem()) === "");
 });
 
-test("a wrong password is refused at the registration", async () => {
+test("a wrong password is refused at the first use", async () => {
   const { url } = server;
-  const registration = { name: "broken", type: "postgres", url } as const;
-  assert.match(await manager.register(registration, "wrong"), /broken: the password is wrong/);
+  assert.match(await checkAt(url, "wrong"), /other: the password is wrong/);
 });

@@ -31,7 +31,7 @@ test("a server that fails right after the login does not end the process", async
   const orders = await serve(t, (socket) => {
     socket.once("data", () => socket.end(Buffer.concat([...login, failure])));
   });
-  await assert.rejects(orders.inDoubt("l"), { name: "ParticipantError" });
+  await assert.rejects(orders.inDoubt(), { name: "ParticipantError" });
 });
 
 /** Returns the requests that begin a branch in a session with these lock and idle timeouts. */

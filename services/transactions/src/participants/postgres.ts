@@ -72,10 +72,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "28000": "the user may not connect: allow it in pg_hba.conf",
   "3D000": "the database does not exist: create it",
   "42501": "the user lacks a privilege: grant it",
-  "42P01":
-    "a table of Quorate is missing: check the address, run quorate schema transactions, and with a cluster repeat quorate tx add",
+  "42P01": "a table of Quorate is missing: check the address, or run quorate schema transactions",
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
-  "25006": "the server is a standby: register the address of the primary",
+  "25006": "the server is a standby: use the address of the primary",
 };
 
 const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
@@ -87,7 +86,7 @@ export class PostgresParticipant implements Participant, Database {
   readonly name: string;
   private readonly url: string;
   private readonly identity: string | undefined;
-  /** Connections that have been verified to lead to the registered database. */
+  /** Connections that have been verified to lead to the checked database. */
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly oldMarkers: OldMarkers;
@@ -170,7 +169,7 @@ export class PostgresParticipant implements Participant, Database {
     return row?.fsync === "off" ? [lossWarning("fsync=off", "crash", "fsync=on")] : [];
   }
 
-  async inDoubt(ledger: string): Promise<readonly TxId[]> {
+  async inDoubt(): Promise<readonly TxId[]> {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.connect();
@@ -178,7 +177,7 @@ export class PostgresParticipant implements Participant, Database {
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
       client.release();
-      return gids.flatMap((gid) => txOfBranch(gid, this.name, ledger) ?? []);
+      return gids.flatMap((gid) => txOfBranch(gid, this.name) ?? []);
     } catch (error) {
       // Drop the connection, because a new one may reach the primary.
       client?.release(true);
@@ -202,8 +201,8 @@ export class PostgresParticipant implements Participant, Database {
     }
   }
 
-  markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
-    return this.oldMarkers.followers(ledger, olderThanMs);
+  markers(olderThanMs: number): Promise<readonly TxId[]> {
+    return this.oldMarkers.followers(olderThanMs);
   }
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
@@ -214,7 +213,7 @@ export class PostgresParticipant implements Participant, Database {
       READ_LOCK_MS,
     );
     return rows.flatMap(({ branch, state }) => {
-      const tx = txOfBranch(branch, this.name, ledger);
+      const tx = txOfBranch(branch, this.name);
       return tx === undefined ? [] : [{ tx, isDecision: state === "decides" }];
     });
   }
@@ -299,7 +298,7 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   /**
-   * Takes a connection from the pool. On first use, verifies that it leads to the registered database.
+   * Takes a connection from the pool. On first use, verifies that it leads to the checked database.
    * @throws the driver's error, or ParticipantError if the connection leads to another database
    */
   private async connect(): Promise<pg.PoolClient> {

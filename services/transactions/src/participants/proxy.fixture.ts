@@ -30,15 +30,15 @@ export async function startProxy(t: TestContext, database: string): Promise<Prox
  * connection, and a short `queryMs`.
  */
 export async function assertReplacesConnections(participant: Participant, hang: () => void): Promise<void> {
-  const tx = "q.l.1.1";
+  const tx = "q.ledger001.1.1";
   const calls: readonly (() => Promise<unknown>)[] = [
     () => participant.committed([tx]),
-    () => participant.settle(tx, "aborted", ""),
+    () => participant.settle(tx, "aborted"),
     () => participant.decide!(tx),
-    () => participant.markers("l", 86_400_000),
+    () => participant.markers(86_400_000),
     () => participant.forget([tx], 86_400_000),
   ];
-  const list = () => answerOf("test", participant.inDoubt("l"));
+  const list = () => answerOf("test", participant.inDoubt());
   await list();
   for (const call of calls) {
     hang();

@@ -8,7 +8,7 @@
  * - `identity` holds the database's identity (see identity.ts). It is a separate table because recovery must be able to
  *   connect while `branches` is locked. The first client inserts the row, so that two databases that ran the same
  *   migration still have different identities.
- * - `keys` holds the idempotency keys of transactions that run without a cluster.
+ * - `keys` holds the idempotency keys.
  * - `versions` lists the versions that the tables have reached, in MariaDB and MySQL only. In PostgreSQL, a function returns the version.
  */
 

@@ -17,7 +17,7 @@ for (const type of ["postgres", "mariadb"] as const) {
     /** Starts an instance of a later release, and returns the tables' version afterwards. Both are relative to this release. */
     const start = async (later: number): Promise<number> => {
       Object.assign(TRANSACTION_TABLES, { version: version + later });
-      await checkParticipant({ name: "v", type, url, secret: "" }, "");
+      await checkParticipant({ name: "v", type, url, secret: "" });
       const read =
         type === "postgres" ? "quorate_tx.version() AS v" : "max(version) AS v FROM quorate_versions.versions";
       return Number((await administer(type, "versions", `SELECT ${read}`))[0]!["v"]) - version;

@@ -5,21 +5,13 @@
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {
-  type AbortReason,
   type Attempt,
   Commit,
-  type CommitAnswer,
   type CommitDriver,
-  Coordinator,
   DatabaseRecovery,
-  type DatabaseRecoveryOptions,
   Future,
-  Ledger,
-  type LedgerCommand,
-  type LedgerResult,
   MAX_TIMEOUT_MS,
   outcomeAt,
-  Recovery,
   type RecoveryOptions,
   type Resource,
   start,
@@ -27,13 +19,10 @@ import {
   type Timers,
   wait,
 } from "@quorate/commit/ledger";
-import type { Bug } from "@quorate/simulation";
+import type { Bug } from "@quorate/lab";
 
 /** The classes and functions that a simulation uses. A planted bug replaces one of them. */
 export interface Code {
-  readonly Ledger: typeof Ledger;
-  readonly Coordinator: typeof Coordinator<unknown>;
-  readonly Recovery: typeof Recovery;
   readonly DatabaseRecovery: typeof DatabaseRecovery;
   readonly Commit: typeof Commit;
   readonly outcomeAt: typeof outcomeAt;
@@ -41,67 +30,10 @@ export interface Code {
   readonly resource: (database: Resource) => Resource;
 }
 
-const PRODUCTION: Code = {
-  Ledger,
-  Coordinator,
-  Recovery,
-  DatabaseRecovery,
-  Commit,
-  outcomeAt,
-  resource: (database) => database,
-};
-
-/** Reports every attempt of a committed transaction as the committed one (fixed in 77a4eed8). */
-class CommitsEachAttempt extends Ledger {
-  protected override commit(command: Extract<LedgerCommand, { type: "commit" }>): LedgerResult {
-    const result = super.commit(command);
-    return result.type === "committed" ? { ...result, attempt: command.attempt } : result;
-  }
-}
-
-/** Rolls back the key spaces before the ledger has recorded the abort (fixed in 77a4eed8). */
-class RollsBackFirst extends Coordinator {
-  protected override *prepare(
-    tx: TxId,
-    attempt: string,
-    works: ReadonlyMap<string, unknown>,
-  ): Task<CommitAnswer | undefined> {
-    const refusal = yield* super.prepare(tx, attempt, works);
-    if (refusal !== undefined) for (const each of this.keyspaces.values()) each.settle(tx, "aborted", "");
-    return refusal;
-  }
-}
-
-/** Refuses a commit for the reason `foreign` without recording the abort (fixed in 274bd55f). */
-class ForgetsRefusal extends Ledger {
-  protected override refuse(tx: TxId, reason: AbortReason, by: string = ""): LedgerResult {
-    return reason === "foreign" ? { type: "aborted", reason, by } : super.refuse(tx, reason, by);
-  }
-}
-
-/** Forgets an idempotency key as soon as its transaction's decision is forgotten (fixed in 3a54cdea). */
-class DropsKeys extends Ledger {
-  override committedWith(key: string): TxId | undefined {
-    return this.decision(super.committedWith(key) ?? "")?.tx;
-  }
-}
-
-/** Never rechecks confirmed commits, and so misses those that a failover has lost (fixed in bb23d842). */
-class TrustsConfirmations extends Ledger {
-  override latestConfirmedAt(): undefined {
-    return undefined;
-  }
-}
-
-/** Reports outcomes for another cluster's transactions (fixed in 9bc67471). */
-class AnswersForOthers extends Coordinator {
-  override whyForeign(): string {
-    return "";
-  }
-}
+const PRODUCTION: Code = { DatabaseRecovery, Commit, outcomeAt, resource: (database) => database };
 
 /** Deletes old decisions from a database even if a branch may still need them (fixed in 9e65fc88). */
-class SweepsDecisions extends Recovery {
+class SweepsDecisions extends DatabaseRecovery {
   protected override maySweep(): boolean {
     return true;
   }
@@ -111,29 +43,23 @@ class SweepsDecisions extends Recovery {
  * Treats every error as temporary. After one branch fails, recovery then skips the participant's other branches (fixed
  * in 990db6d9).
  */
-class StopsAtFirstError extends Recovery {
+class StopsAtFirstError extends DatabaseRecovery {
   constructor(options: RecoveryOptions) {
     super({ ...options, isTemporary: () => true });
   }
 }
 
 /** Waits up to an hour for a poll whose reply was lost (fixed in 23fadabe and f0c17361). */
-class WaitsForLostReply extends Recovery {
+class WaitsForLostReply extends DatabaseRecovery {
   constructor(options: RecoveryOptions) {
     super({ ...options, pollMs: MAX_TIMEOUT_MS });
   }
 }
 
 class AsksByName extends DatabaseRecovery {
-  constructor(options: DatabaseRecoveryOptions) {
+  constructor(options: RecoveryOptions) {
     const { participants } = options;
     super({ ...options, participants: { ...participants, get: (name) => participants.get(name) } });
-  }
-}
-
-class CopySweepsDecisions extends DatabaseRecovery {
-  protected override maySweep(): boolean {
-    return true;
   }
 }
 
@@ -183,65 +109,29 @@ function trustsMissingClaim(database: Resource): Resource {
  * Ignores a transaction's age when it asks for the outcome, although an old decision may have been deleted (fixed in
  * 1e1c699f).
  */
-const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) => outcomeAt(participants, tx, { nowMs: 0 }, isOver);
+const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) =>
+  outcomeAt(participants, tx, { wallMs: () => 0 }, isOver);
 
 const SPLIT = ["atomic-commitment", "true-outcome"];
 
 const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code> })[] = [
   {
-    name: "commits-each-attempt",
-    sentence: "a key space commits only the attempt that the ledger has recorded",
-    breaks: SPLIT,
-    code: { Ledger: CommitsEachAttempt },
-  },
-  {
-    name: "rolls-back-before-abort",
-    sentence: "a coordinator records an abort before it rolls back",
-    breaks: SPLIT,
-    code: { Coordinator: RollsBackFirst },
-  },
-  {
-    name: "forgets-refusal",
-    sentence: "a commit that was refused for a deadline too far ahead stays aborted",
-    breaks: SPLIT,
-    code: { Ledger: ForgetsRefusal },
-  },
-  {
-    name: "clock-step-drops-keys",
-    sentence: "idempotency keys outlast a step of the clock",
-    breaks: ["idempotency"],
-    code: { Ledger: DropsKeys },
-  },
-  {
-    name: "trusts-confirmations",
-    sentence: "recovery reports confirmed commits that a fail-over has lost",
-    breaks: ["liveness"],
-    settings: { asynchronous: 1 },
-    code: { Ledger: TrustsConfirmations },
-  },
-  {
-    name: "answers-for-other-cluster",
-    sentence: "a cluster reports no outcome for the transactions of another",
-    breaks: ["true-outcome"],
-    code: { Coordinator: AnswersForOthers },
-  },
-  {
     name: "sweeps-needed-decision",
     sentence: "a database keeps its decisions while a branch may need them",
     breaks: ["liveness"],
-    code: { Recovery: SweepsDecisions },
+    code: { DatabaseRecovery: SweepsDecisions },
   },
   {
     name: "stops-at-first-error",
     sentence: "a branch that cannot be ended does not stop the recovery of others",
     breaks: ["liveness"],
-    code: { Recovery: StopsAtFirstError },
+    code: { DatabaseRecovery: StopsAtFirstError },
   },
   {
     name: "waits-for-lost-reply",
     sentence: "recovery gives up a request without an answer",
     breaks: ["liveness"],
-    code: { Recovery: WaitsForLostReply },
+    code: { DatabaseRecovery: WaitsForLostReply },
   },
   {
     name: "aborts-after-error",
@@ -265,48 +155,30 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code>
     name: "aborts-forgotten",
     sentence: "a missing marker row proves an abort only for a day",
     breaks: ["true-outcome"],
-    // Without a cluster a database decides every transaction, so far more inquiries depend on a marker row.
-    settings: { cluster: 0 },
     code: { outcomeAt: ignoresAge },
   },
   {
     name: "trusts-missing-claim",
     sentence: "the end of a deciding session lets recovery ask for the outcome, but is not the outcome",
     breaks: SPLIT,
-    settings: { cluster: 0 },
     code: { resource: trustsMissingClaim },
   },
   {
     name: "waits-for-deadline",
     sentence: "recovery frees a dead client's locks without waiting for the deadline",
     breaks: ["liveness"],
-    settings: { cluster: 0 },
     code: { resource: (database) => ({ ...database, isClaimed: () => Future.of(true) }) },
   },
   {
     name: "asks-by-name",
     sentence: "an application leaves the branches that another database of the same name decides",
     breaks: SPLIT,
-    settings: { cluster: 0 },
     code: { DatabaseRecovery: AsksByName },
-  },
-  {
-    name: "copy-sweeps-needed-decision",
-    sentence: "also without a cluster, a database keeps the decisions that a branch may need",
-    breaks: ["liveness"],
-    settings: { cluster: 0 },
-    code: { DatabaseRecovery: CopySweepsDecisions },
   },
 ];
 
 export const BUGS: readonly Bug[] = PLANTED.map(({ name, sentence, breaks, settings }) => {
-  return {
-    name,
-    sentence,
-    breaks,
-    settings: { asynchronous: 0, cluster: 1, pauseMs: 300, ...settings },
-    scenarios: ["calm", "partitions"],
-  };
+  return { name, sentence, breaks, settings: { pauseMs: 300, ...settings }, scenarios: ["calm", "partitions"] };
 });
 
 export function codeWith(bug: string | undefined): Code {

@@ -1,24 +1,21 @@
 /**
  * Checks atomic commitment. Every branch that ends and every answer to a client reports an outcome, and all reports
- * about one transaction must agree. The checker does not read the ledger.
+ * about one transaction must agree.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import type { Guarantee } from "@quorate/simulation";
 
-import type { Run } from "./messages.ts";
+import type { Run } from "./world.ts";
 
-export const GUARANTEES: readonly Guarantee[] = [
+export const GUARANTEES: readonly { readonly name: string; readonly sentence: string }[] = [
   { name: "atomic-commitment", sentence: "a transaction commits once at each of its participants, or at none" },
   { name: "true-outcome", sentence: "an outcome that a client or an operator receives is that of all branches" },
-  { name: "idempotency", sentence: "at most one transaction commits with an idempotency key" },
   { name: "time-limit", sentence: "a commit ends at most 5 s after its time limit" },
   { name: "no-errors", sentence: "clients and recovery fail only because of faults" },
 ];
 
 export interface Checked {
   readonly id: TxId;
-  readonly key: string;
   readonly participants: readonly string[];
   /** The participants at which the transaction has committed so durably that no fault can undo it. */
   readonly durable: Set<string>;
@@ -29,14 +26,13 @@ export interface Checked {
 export class Checker {
   private readonly run: Run;
   private readonly transactions = new Map<TxId, Checked>();
-  private readonly keys = new Map<string, TxId>();
 
   constructor(run: Run) {
     this.run = run;
   }
 
-  begun(id: TxId, key: string, participants: readonly string[]): void {
-    this.transactions.set(ownPart(id), { id, key, participants, durable: new Set() });
+  begun(id: TxId, participants: readonly string[]): void {
+    this.transactions.set(ownPart(id), { id, participants, durable: new Set() });
   }
 
   /** A client or an operator has received an outcome. */
@@ -71,16 +67,12 @@ export class Checker {
 
   private state(tx: TxId, next: Required<Checked>["first"]): void {
     const checked = this.get(tx);
-    const { id, key, first = next } = checked;
+    const { id, first = next } = checked;
     checked.first = first;
     if (first.outcome !== next.outcome) {
       const text = `${id} is ${first.outcome} for ${first.source}, and ${next.outcome} for ${next.source}`;
       this.run.violated(first.isAnswer || next.isAnswer ? "true-outcome" : "atomic-commitment", text);
     }
-    if (key === "" || next.outcome !== "committed") return;
-    const other = this.keys.get(key) ?? id;
-    this.keys.set(key, other);
-    if (other !== id) this.run.violated("idempotency", `${other} and ${id} have committed with the key ${key}`);
   }
 }
 

@@ -33,11 +33,11 @@ export class ModelDatabase {
   /** The transactions whose deciding session holds its claim. A crash ends all sessions. */
   private readonly claims = new Set<TxId>();
 
-  constructor(name: string, world: World, checker: Checker, isSynchronous: boolean) {
+  constructor(name: string, world: World, checker: Checker) {
     this.name = name;
     this.world = world;
     this.checker = checker;
-    this.rows = new ReplicatedRows(world, isSynchronous);
+    this.rows = new ReplicatedRows(world);
   }
 
   get prepared(): readonly TxId[] {
@@ -67,7 +67,7 @@ export class ModelDatabase {
           if (!this.claims.has(tx) && rows.latest(tx) === undefined) world.run.mark("abandoned");
           return this.claims.has(tx);
         }),
-      markers: (_, ageMs) => read("markers", () => older(ageMs, "follows")),
+      markers: (ageMs) => read("markers", () => older(ageMs, "follows")),
       forget: (txs, ageMs) => call("forget", () => this.remove([...txs, ...older(ageMs, "decides", "refused")])),
       settle: (tx, outcome) =>
         call(`${outcome} ${tx}`, () => (tx === this.forbidden ? refusal(REFUSED) : this.settle(tx, outcome))),

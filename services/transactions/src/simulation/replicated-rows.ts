@@ -1,6 +1,6 @@
 /**
  * The storage of a model database: a primary and its standby. A write is on the primary's disk at once, and reaches the
- * standby later. With synchronous replication, the write is acknowledged and becomes visible only then. As in
+ * standby later. Replication is synchronous, so the write is acknowledged and becomes visible only then. As in
  * PostgreSQL, a restart also makes it visible. A failover loses the writes that the standby lacks.
  */
 
@@ -27,15 +27,13 @@ export class ReplicatedRows {
   /** The standby receives no writes until this simulated time. */
   stalledUntilMs = 0;
   private readonly world: World;
-  private readonly isSynchronous: boolean;
   private readonly standby = new Map<TxId, Row>();
   /** The writes that the standby lacks, in order. */
   private writes: Write[] = [];
   private isShipping = false;
 
-  constructor(world: World, isSynchronous: boolean) {
+  constructor(world: World) {
     this.world = world;
-    this.isSynchronous = isSynchronous;
   }
 
   get isReplicated(): boolean {
@@ -71,8 +69,8 @@ export class ReplicatedRows {
   /** Sets or removes rows atomically. */
   write(txs: readonly TxId[], state: Row["state"] | undefined, onReplicated?: () => void): Reply<void> {
     const rows = new Map(txs.map((tx) => [tx, state && { state, atMs: this.world.timeMs }]));
-    const acknowledged = this.isSynchronous ? new Future<void>() : Future.of<void>(undefined);
-    const isVisible = !this.isSynchronous || state === "prepared";
+    const acknowledged = new Future<void>();
+    const isVisible = state === "prepared";
     this.writes.push({ rows, acknowledged, onReplicated, isVisible });
     if (!this.isShipping) this.ship();
     return acknowledged;

@@ -1,10 +1,17 @@
-/** The time and the network outside the nodes, for clients and participants. */
+/** The time and the network of a simulated run, in which clients and instances call the databases. */
 
-import { Future, type Reply } from "@quorate/commit/ledger";
-import { type NodeId, Random } from "@quorate/kernel";
-import type { Link } from "@quorate/simulation";
+import { Future, LEDGER_LENGTH, type Reply } from "@quorate/commit/ledger";
+import { Random } from "@quorate/kernel";
+import type { RunView } from "@quorate/lab";
 
-import type { Request, Response, Run, Up } from "./messages.ts";
+export const DATABASES: readonly string[] = ["orders", "stock"];
+/** The time of day at the start of a run. */
+export const ORIGIN_MS: number = Date.UTC(2030, 0);
+
+/** What the models need from the simulator. */
+export interface Run extends Pick<RunView, "now" | "after" | "mark"> {
+  violated(guarantee: string, text: string): void;
+}
 
 /** Runs the handler of a reply in the process that sent the request. It does nothing if that process has crashed. */
 export type Deliver = (text: string, handler: () => void) => void;
@@ -24,9 +31,6 @@ export class World {
   hasFaults = true;
   /** The time for which all machines were suspended. Their monotonic clocks do not count it. */
   suspendedMs = 0;
-  private readonly links = new Map<NodeId, Link<Up>>();
-  private readonly asked = new Map<number, { node: NodeId; future: Future<Response> }>();
-  private requests = 0;
 
   constructor(run: Run) {
     this.run = run;
@@ -68,39 +72,15 @@ export class World {
     }
     return future;
   }
-
-  /** Sends a request to a node. The reply fails if the connection closes. */
-  request(node: NodeId, request: Request): Reply<Response> {
-    const future = new Future<Response>();
-    this.asked.set(++this.requests, { node, future });
-    this.send(node, { ...request, id: this.requests });
-    return future;
-  }
-
-  send(node: NodeId, message: Up): void {
-    if (!this.links.has(node)) this.links.set(node, this.connect(node));
-    this.links.get(node)!.send(message);
-  }
-
-  private connect(node: NodeId): Link<Up> {
-    const { asked } = this;
-    return this.run.connect(node, {
-      onMessage: (response) => {
-        asked.get(response.id)?.future.resolve(response);
-        asked.delete(response.id);
-      },
-      onClose: () => {
-        this.links.delete(node);
-        for (const [id, each] of Array.from(asked)) {
-          if (each.node === node && asked.delete(id)) each.future.reject(LOST);
-        }
-      },
-    });
-  }
 }
 
 export function refusal(fault: Fault): Reply<never> {
   const future = new Future<never>();
   future.reject(fault);
   return future;
+}
+
+/** Returns a database's id, which is part of the name of each transaction that it decides. */
+export function ledgerOf(database: string): string {
+  return database.padEnd(LEDGER_LENGTH, "0");
 }

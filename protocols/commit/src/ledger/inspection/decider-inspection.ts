@@ -1,7 +1,6 @@
 /**
- * Shows administrators the state of a transaction that a database decides. The ledger has no record of such a
- * transaction, so the state is read from marker rows. Together with its decision, the deciding database commits one row
- * for each other participant.
+ * Shows administrators the state of one transaction, which is read from marker rows. Together with its decision, the
+ * deciding database commits one row for each other participant.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -9,8 +8,8 @@ import { outcomeAt } from "../decider.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import { ANSWER_MS, answerFrom, committedAt, type Resources } from "../resource.ts";
 import { orElse, type Task, together, wait } from "../task.ts";
-import { type LedgerClock, withDeadline } from "../timers.ts";
-import type { BranchView, TxView } from "./inspection.ts";
+import { type Timers, withDeadline } from "../timers.ts";
+import type { BranchView, TxView } from "./views.ts";
 
 type Found = "prepared" | "committed" | "missing" | "unreachable";
 
@@ -18,16 +17,15 @@ type Found = "prepared" | "committed" | "missing" | "unreachable";
  * Reads a transaction's outcome and its state at each participant. If the database that decides the transaction does
  * not answer, the outcome is shown as `undecided`.
  */
-export function* inspectAtDecider(participants: Resources, tx: TxId, clock: LedgerClock): Task<TxView> {
+export function* inspectAtDecider(participants: Resources, tx: TxId, timers: Timers): Task<TxView> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const others = participants.names.filter((name) => name !== decider);
-  const { timers } = clock;
   const endMs = timers.now() + ANSWER_MS;
   // Read the decision before the participants' states. All participants prepare before a commit is decided, so any that
   // has no trace of a committed transaction has really lost it. In the other order, it might just not have prepared
   // yet.
-  const outcome = yield* orElse(withDeadline(timers, endMs, outcomeAt(participants, tx, clock)), "undecided");
-  const isOld = mayBeForgotten(tx, clock.nowMs);
+  const outcome = yield* orElse(withDeadline(timers, endMs, outcomeAt(participants, tx, timers)), "undecided");
+  const isOld = mayBeForgotten(tx, timers.wallMs());
   const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
   const read = function* (): Task<ReadonlySet<TxId> | undefined> {
     const database = yield* wait(participants.get(decider));
@@ -47,7 +45,7 @@ export function* inspectAtDecider(participants: Resources, tx: TxId, clock: Ledg
   const own = outcome === "committed" ? [{ participant: decider, state: "done" } as const] : [];
   const branches = [...own, ...(yield* together(views)).flat()];
   const state = outcome ?? (isOld ? "forgotten" : "undecided");
-  return { tx, state, decidedMs: null, deadlineMs: parseTxId(tx)!.deadlineMs, branches };
+  return { tx, state, deadlineMs: parseTxId(tx)!.deadlineMs, branches };
 }
 
 /**
@@ -57,6 +55,6 @@ export function* inspectAtDecider(participants: Resources, tx: TxId, clock: Ledg
 function* find(participants: Resources, name: string, tx: TxId): Task<Found> {
   const participant = yield* wait(participants.get(name));
   if (participant === undefined) return "unreachable";
-  if ((yield* wait(participant.inDoubt(parseTxId(tx)!.ledger))).includes(tx)) return "prepared";
+  if ((yield* wait(participant.inDoubt())).includes(tx)) return "prepared";
   return (yield* wait(participant.committed([tx]))).has(tx) ? "committed" : "missing";
 }

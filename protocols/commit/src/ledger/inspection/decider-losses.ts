@@ -1,6 +1,6 @@
 /**
  * Finds _losses_ (heuristic outcomes) for administrators: branches that ended differently than their deciding database
- * decided. The ledger has no record of these transactions, so each database's latest marker rows are compared with the
+ * decided. Each database's latest marker rows are compared with the
  * participants that they name:
  *
  * - The deciding database has a row for each other participant. That participant's branch must be prepared or
@@ -15,9 +15,9 @@ import type { TxId } from "../../outcome.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import { answerFrom, committedAt, type Marker, type Resource, type Resources } from "../resource.ts";
 import { type Task, together, wait } from "../task.ts";
-import type { LedgerClock } from "../timers.ts";
+import type { Timers } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
-import type { Listing, TxView } from "./inspection.ts";
+import type { Listing, TxView } from "./views.ts";
 
 /** A heuristic outcome: a branch that has ended differently from what the deciding database decided. */
 interface Loss {
@@ -41,18 +41,13 @@ const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
  * Adds heuristic outcomes (branches that ended against the decision) to a listing of transactions. Participants that
  * did not answer when the listing was made are skipped.
  */
-export function* withLosses(
-  listing: Listing,
-  ledger: string,
-  clock: LedgerClock,
-  participants: Resources,
-): Task<Listing> {
+export function* withLosses(listing: Listing, ledger: string, timers: Timers, participants: Resources): Task<Listing> {
   const problems = { ...listing.problems };
   const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
   const read = function* <T>(name: string, query: (at: Resource) => Task<readonly T[]>): Task<readonly T[]> {
     try {
       const participant = yield* wait(participants.get(name));
-      return participant === undefined ? [] : yield* answerFrom(clock.timers, name, query(participant));
+      return participant === undefined ? [] : yield* answerFrom(timers, name, query(participant));
     } catch (error) {
       problems[name] = messageOf(error);
       return [];
@@ -64,7 +59,7 @@ export function* withLosses(
     });
     const checks = names.map(function* (other) {
       const named = markers.filter(({ tx }) => parseTxId(tx)!.decider === other);
-      return named.length === 0 ? [] : yield* read(other, (at) => compare(name, named, at, ledger, clock));
+      return named.length === 0 ? [] : yield* read(other, (at) => compare(name, named, at, timers.wallMs()));
     });
     return (yield* together(checks)).flat();
   });
@@ -72,7 +67,7 @@ export function* withLosses(
   for (const { tx, state, participant } of (yield* together(found)).flat()) {
     const others = views.get(tx)?.branches.filter((each) => each.participant !== participant) ?? [];
     const branches = [...others, { participant, state: "contrary" } as const];
-    views.set(tx, { tx, state, decidedMs: null, deadlineMs: parseTxId(tx)!.deadlineMs, branches });
+    views.set(tx, { tx, state, deadlineMs: parseTxId(tx)!.deadlineMs, branches });
   }
   return { transactions: [...views.values()], problems };
 }
@@ -82,14 +77,14 @@ export function* withLosses(
  * this, so that it is no longer reported. Returns whether there were any.
  * @throws the participant's error
  */
-export function* forgetLosses(participants: Resources, tx: TxId, clock: LedgerClock): Task<boolean> {
+export function* forgetLosses(participants: Resources, tx: TxId, timers: Timers): Task<boolean> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
-  const { state, branches } = yield* inspectAtDecider(participants, tx, clock);
+  const { state, branches } = yield* inspectAtDecider(participants, tx, timers);
   const contrary = branches.filter((branch) => branch.state === "contrary");
   for (const { participant } of contrary) {
     const [name, row] = state === "committed" ? [decider, branchId(id, participant)] : [participant, tx];
     const database = yield* wait(participants.get(name));
-    if (database !== undefined) yield* answerFrom(clock.timers, name, wait(database.forget([row], KEEP_DECISIONS_MS)));
+    if (database !== undefined) yield* answerFrom(timers, name, wait(database.forget([row], KEEP_DECISIONS_MS)));
   }
   return contrary.length > 0;
 }
@@ -100,13 +95,7 @@ export function* forgetLosses(participants: Resources, tx: TxId, clock: LedgerCl
  * @param markers - Rows of the database `name` that name the participant `other`.
  * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
-function* compare(
-  name: string,
-  markers: readonly Marker[],
-  other: Resource,
-  ledger: string,
-  { nowMs }: LedgerClock,
-): Task<readonly Loss[]> {
+function* compare(name: string, markers: readonly Marker[], other: Resource, nowMs: number): Task<readonly Loss[]> {
   // The transactions that `other` should have prepared or committed. Each maps to the loss to report if `other` turns
   // out to have done neither.
   const expected = new Map<TxId, Loss>();
@@ -122,7 +111,7 @@ function* compare(
     }
   }
   // Query prepared branches before committed ones, so that a branch that commits in between does not look lost.
-  for (const tx of yield* wait(other.inDoubt(ledger))) expected.delete(tx);
+  for (const tx of yield* wait(other.inDoubt())) expected.delete(tx);
   for (const tx of yield* committedAt(other, [...expected.keys()])) expected.delete(tx);
   if (expected.size > 0) yield* wait(other.checkPrimary?.());
   return [...expected.values()];

@@ -1,6 +1,5 @@
 /**
- * Recovery without a cluster. Every instance of an application runs it, and finishes the prepared branches that a
- * failed instance left behind.
+ * Recovery finishes the prepared branches that a failed instance left behind. Every instance of an application runs it.
  *
  * The instances need no agreement and keep no state. A prepared branch's name leads to the deciding database, and the
  * marker row there is the outcome. Once the deciding session has ended or the deadline has passed, an instance inserts
@@ -9,24 +8,14 @@
  */
 
 import type { TxId } from "../../outcome.ts";
-import { DATABASE_LEDGERS, parseTxId } from "../names.ts";
+import { parseTxId } from "../names.ts";
 import { type Task, wait } from "../task.ts";
-import { type LedgerClock, ownClock } from "../timers.ts";
 import { DeciderQueries } from "./decider-queries.ts";
 import { MARKER_MS, mayNeedOldDecision, type PreparedList } from "./old-decisions.ts";
 import type { RecoveryOptions } from "./options.ts";
-import { type ParticipantPoller, PollSchedule, type PollScheduleOptions } from "./poll-schedule.ts";
+import { type ParticipantPoller, PollSchedule } from "./poll-schedule.ts";
 import { settleAll } from "./settle.ts";
 import { UndecidableBranches } from "./undecidable-branches.ts";
-
-export interface DatabaseRecoveryOptions
-  extends Omit<RecoveryOptions, "coordinator" | "ledgerName">, Pick<PollScheduleOptions, "timers" | "onFailure"> {
-  /**
-   * Whether the application uses this participant in transactions that run without a cluster. Those leave marker rows
-   * in its database, and recovery must delete the old ones.
-   */
-  readonly isUsed: (name: string) => boolean;
-}
 
 /** What recovery knows about one participant, for monitoring. */
 export interface ParticipantHealth {
@@ -49,10 +38,10 @@ interface Doubts {
 
 export class DatabaseRecovery {
   private readonly doubts = new Map<string, Doubts>();
-  private readonly options: DatabaseRecoveryOptions;
+  private readonly options: RecoveryOptions;
   private readonly schedule: PollSchedule;
 
-  constructor(options: DatabaseRecoveryOptions) {
+  constructor(options: RecoveryOptions) {
     this.options = options;
     this.schedule = new PollSchedule({
       ...options,
@@ -102,15 +91,13 @@ class DatabasePoller implements ParticipantPoller {
   private readonly doubts: Doubts;
   private readonly deciders: DeciderQueries;
   private readonly name: string;
-  private readonly options: DatabaseRecoveryOptions;
-  private readonly clock: LedgerClock;
+  private readonly options: RecoveryOptions;
 
-  constructor(name: string, options: DatabaseRecoveryOptions, doubts: Doubts) {
+  constructor(name: string, options: RecoveryOptions, doubts: Doubts) {
     this.doubts = doubts;
     this.deciders = new DeciderQueries(doubts.undecidable);
     this.name = name;
     this.options = options;
-    this.clock = ownClock(options.timers);
   }
 
   successor(): DatabasePoller {
@@ -118,15 +105,15 @@ class DatabasePoller implements ParticipantPoller {
   }
 
   mayNeedOldDecision(decider: string): boolean {
-    return mayNeedOldDecision(this.listing, decider, this.clock.nowMs);
+    return mayNeedOldDecision(this.listing, decider, this.options.timers.wallMs());
   }
 
   *poll(): Task<void> {
-    const { options, clock, listing: earlier } = this;
+    const { options, listing: earlier } = this;
     const participant = yield* wait(options.participants.get(this.name));
     if (participant === undefined) return;
-    const atMs = clock.nowMs;
-    const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
+    const atMs = options.timers.wallMs();
+    const txs = new Set(yield* wait(participant.inDoubt()));
     this.listing = { txs, atMs };
     this.noteDoubts(this.listing, earlier);
     // Leave a newly prepared branch to its client, which is probably about to finish it. A branch is handled once a
@@ -136,7 +123,7 @@ class DatabasePoller implements ParticipantPoller {
       const { decider, deadlineMs } = parseTxId(tx)!;
       return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);
     });
-    const outcomes = yield* this.deciders.outcomes({ ...options, clock, mayBeNew: earlier === undefined }, due);
+    const outcomes = yield* this.deciders.outcomes({ ...options, mayBeNew: earlier === undefined }, due);
     const failure = yield* settleAll(options, this.name, participant, outcomes);
     if (failure !== undefined) throw failure;
   }
@@ -163,7 +150,7 @@ class DatabasePoller implements ParticipantPoller {
     const participant = yield* wait(this.options.participants.get(this.name));
     if (participant === undefined) return;
     for (let old: readonly TxId[] | undefined; old?.length !== 0;) {
-      old = yield* wait(participant.markers(DATABASE_LEDGERS, MARKER_MS));
+      old = yield* wait(participant.markers(MARKER_MS));
       if (!isSafe()) return;
       yield* wait(participant.forget(old, MARKER_MS));
     }

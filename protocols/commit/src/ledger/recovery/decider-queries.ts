@@ -9,17 +9,14 @@ import type { Outcome, TxId } from "../../outcome.ts";
 import { outcomeAt } from "../decider.ts";
 import { mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import { orElse, type Task, together, wait } from "../task.ts";
-import { type LedgerClock, withDeadline } from "../timers.ts";
+import { withDeadline } from "../timers.ts";
 import type { RecoveryOptions } from "./options.ts";
 import { FORGOTTEN, type UndecidableBranches, unknownDecider } from "./undecidable-branches.ts";
 
-type Options = Pick<RecoveryOptions, "participants" | "intervalMs" | "pollMs"> & {
-  readonly clock: LedgerClock;
+interface Options extends RecoveryOptions {
   /** Whether the branches may have been prepared just now, so that their clients need not have a claim yet. */
-  readonly mayBeNew?: boolean;
-  /** Receives the errors of the deciding databases. */
-  readonly onFailure?: (error: unknown, name: string) => void;
-};
+  readonly mayBeNew: boolean;
+}
 
 /** A branch counts as undecidable if its deciding database still fails this long after the transaction's deadline. */
 const OUTAGE_MS = 10_000;
@@ -43,7 +40,7 @@ export class DeciderQueries {
    * its deadline has passed or its deciding session holds no claim.
    */
   *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
-    const { timers } = options.clock;
+    const { timers } = options;
     for (const tx of this.strangers) if (!txs.includes(tx)) this.strangers.delete(tx);
     const open = txs.filter((tx) => !this.received.has(tx));
     const deciders = new Set(open.map((tx) => parseTxId(tx)!.decider!));
@@ -56,8 +53,7 @@ export class DeciderQueries {
   }
 
   private *query(options: Options, decider: string, txs: readonly TxId[]): Task<void> {
-    const { clock, pollMs } = options;
-    const { timers } = clock;
+    const { timers, pollMs } = options;
     if (this.busy.has(decider)) return;
     this.busy.add(decider);
     for (const tx of txs.filter((each) => parseTxId(each)!.decider === decider)) {
@@ -67,16 +63,16 @@ export class DeciderQueries {
         options.onFailure?.(error, decider);
         // Do not report the branch during a short outage. That needs no operator, and polling the deciding database
         // already reports it as unreachable.
-        if (parseTxId(tx)!.deadlineMs + OUTAGE_MS > clock.nowMs) continue;
+        if (parseTxId(tx)!.deadlineMs + OUTAGE_MS > timers.wallMs()) continue;
         this.undecidable.report(tx, `${decider}, which decides it, cannot be asked: ${messageOf(error)}`);
       }
     }
     this.busy.delete(decider);
   }
 
-  private *ask({ participants, clock, mayBeNew = false }: Options, name: string, tx: TxId): Task<void> {
+  private *ask({ participants, timers, mayBeNew }: Options, name: string, tx: TxId): Task<void> {
     const { ledger, deadlineMs } = parseTxId(tx)!;
-    const isLate = deadlineMs < clock.nowMs;
+    const isLate = deadlineMs < timers.wallMs();
     const decider = yield* wait(participants.get(name, ledger));
     if (decider === undefined) {
       // Another application may share the participant and be about to finish this branch, so wait for one more poll.
@@ -86,8 +82,8 @@ export class DeciderQueries {
     // Once the deciding session has ended, the client can no longer commit. Waiting for the deadline would only keep
     // the other branches' locks for longer.
     const isOver = isLate || (!mayBeNew && (yield* wait(decider.isClaimed?.(parseBranchId(tx)!.tx))) === false);
-    const outcome = yield* outcomeAt(participants, tx, clock, isOver);
+    const outcome = yield* outcomeAt(participants, tx, timers, isOver);
     if (outcome !== undefined) this.received.set(tx, outcome);
-    else if (mayBeForgotten(tx, clock.nowMs)) this.undecidable.report(tx, FORGOTTEN);
+    else if (mayBeForgotten(tx, timers.wallMs())) this.undecidable.report(tx, FORGOTTEN);
   }
 }

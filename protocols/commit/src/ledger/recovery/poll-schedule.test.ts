@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { TestNode } from "../node.fixture.ts";
+import { TestInstance } from "../instance.fixture.ts";
 import { Future, wait } from "../task.ts";
 import { RECOVERY_DEFAULTS } from "./options.ts";
 import { type ParticipantPoller, PollSchedule } from "./poll-schedule.ts";
 
 /** Polls for two minutes, with sweeps that never end. Returns the `isSafe` function of each sweep that has begun. */
 function slowSweeps(maySweep: () => boolean): readonly (() => boolean)[] {
-  const node = new TestNode();
+  const instance = new TestInstance();
   const sweeps: (() => boolean)[] = [];
   const poller: ParticipantPoller = {
     poll: () => wait(Future.of(undefined)),
@@ -19,14 +19,14 @@ function slowSweeps(maySweep: () => boolean): readonly (() => boolean)[] {
   const schedule = new PollSchedule({
     ...RECOVERY_DEFAULTS,
     sweepMs: 100_000,
-    timers: node,
+    timers: instance,
     newPoller: () => poller,
     maySweep,
     onEvent: () => {},
   });
   for (let second = 0; second < 120; second++) {
     schedule.tick(["orders"]);
-    node.pass(1000);
+    instance.pass(1000);
   }
   return sweeps;
 }

@@ -5,8 +5,8 @@
 
 import { messageOf } from "@quorate/kernel";
 import { start, type Task } from "../task.ts";
-import { Timeout, type Timers, withDeadline } from "../timers.ts";
-import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
+import { Timeout, withDeadline } from "../timers.ts";
+import type { RecoveryOptions } from "./options.ts";
 
 /** The steps of recovery at one participant. */
 export interface ParticipantPoller {
@@ -26,13 +26,9 @@ export interface ParticipantPoller {
   mayNeedOldDecision(decider: string): boolean;
 }
 
-export interface PollScheduleOptions extends RecoveryTimes {
-  readonly timers: Timers;
+export interface PollScheduleOptions extends Omit<RecoveryOptions, "participants" | "isTemporary" | "isUsed"> {
   readonly newPoller: (name: string) => ParticipantPoller;
   readonly maySweep: (name: string) => boolean;
-  readonly onEvent: (event: RecoveryEvent) => void;
-  /** Receives the error of each failed poll. */
-  readonly onFailure?: (error: unknown, name: string) => void;
 }
 
 /** The state of a participant between two polls. */
@@ -72,10 +68,9 @@ export class PollSchedule {
     });
   }
 
-  /** Starts the polls of `names` that are due, and forgets other participants. */
+  /** Starts the polls of `names` that are due. */
   tick(names: readonly string[]): void {
     const { timers } = this.options;
-    for (const name of this.polls.keys()) if (!names.includes(name)) this.polls.delete(name);
     for (const name of names) {
       const poll = this.polls.get(name) ?? this.newPollState(name);
       this.polls.set(name, poll);
@@ -109,7 +104,7 @@ export class PollSchedule {
     const { timers, maySweep, onFailure, onEvent, sweepMs, pollMs } = this.options;
     poll.sweptMs = Infinity;
     const endMs = timers.now() + Math.max(sweepMs, pollMs);
-    const isSafe = () => this.polls.get(name) === poll && timers.now() < endMs && maySweep(name);
+    const isSafe = () => timers.now() < endMs && maySweep(name);
     try {
       yield* withDeadline(timers, endMs, poll.poller.sweep(isSafe));
     } catch (error) {

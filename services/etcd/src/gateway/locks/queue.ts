@@ -113,7 +113,7 @@ export class Queue {
       const isOwn = withdraw === undefined && result.type === "txn" && result.succeeded;
       if (isOwn) this.leave(call, placeOf(result));
     };
-    this.calls.execute(call, command, onResult, 0, onLate);
+    this.calls.execute(call, command, onResult, onLate);
   }
 
   /**

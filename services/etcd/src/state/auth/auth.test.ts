@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { keepAliveCommand, authCommand, prepareCommand, settleCommand } from "../commands.ts";
+import { keepAliveCommand, authCommand } from "../commands.ts";
 import {
   compact,
   grant,
@@ -107,9 +107,6 @@ test("commands without a user are rejected, except those that members need", () 
     assert.equal(refusal(store.apply(command)), empty);
   }
   assert.equal(change(store, { type: "disable" }), empty);
-  const work = { tx: "t", attempt: "1", reads: [], writes: [] };
-  assert.equal(refusal(store.apply(prepareCommand(work))), empty);
-  assert.equal(refusal(store.apply(settleCommand("t", ""))), "settle");
 });
 
 test("a request is rejected after a change of users or roles, and administrators are not disturbed", () => {

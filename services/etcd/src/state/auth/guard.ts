@@ -51,14 +51,10 @@ export function refuseCommand(access: Access, command: Uint8Array): Failure | un
     case TAG.auth:
     case TAG.alarm:
       return access.root();
-    // These commands need no user, because only members propose them. In particular, a transaction that was prepared
-    // before authentication was enabled must still be settled.
+    // These commands need no user, because only members propose them.
     case TAG.leaseExpire:
-    case TAG.settle:
     case TAG.autoCompact:
       return undefined;
-    // Any other command, such as the preparation of an atomic transaction, is refused because its client has no etcd
-    // user.
     default:
       return FAILURES.emptyUser;
   }

@@ -1,82 +1,47 @@
-/**
- * A fake leader node for tests. Its ledger applies each command at once, and its clock moves only when the test
- * advances it.
- */
+/** An application instance for tests. Its clock moves only when the test advances it. */
 
 import assert from "node:assert/strict";
 
+import { messageOf } from "@quorate/kernel";
+
 import type { TxId } from "../outcome.ts";
-import type { LedgerCommand, LedgerResult } from "./commands.ts";
-import { Coordinator, type Executed, type LedgerReplica } from "./coordinator.ts";
-import { encodeCommand, Ledger } from "./ledger.ts";
 import { txIdOf } from "./names.ts";
+import { DatabaseRecovery } from "./recovery/database-recovery.ts";
 import { RECOVERY_DEFAULTS, type RecoveryEvent } from "./recovery/options.ts";
-import { Recovery } from "./recovery/recovery.ts";
 import type { Resource, Resources } from "./resource.ts";
 import { Future, type Reply } from "./task.ts";
-import { messageOf } from "@quorate/kernel";
 import type { Timers } from "./timers.ts";
 
-export const START_MS = 1_800_000_000_000;
 export const DAY_MS = 86_400_000;
 
-export class TestNode implements LedgerReplica, Timers {
-  readonly ledger = new Ledger();
-  readonly isLeader = true;
-  readonly coordinator: Coordinator;
-  /** The commands that the coordinator and recovery have sent to the ledger. */
-  readonly commands: LedgerCommand[] = [];
+export class TestInstance implements Timers {
   readonly events: RecoveryEvent[] = [];
   /** The time of day. Set it to simulate a clock jump. */
-  nowMs = START_MS;
-  hasQuorum = true;
-  /** Runs before each of {@link commands} is applied. */
-  onCommand: (() => void) | undefined;
+  nowMs = 1_800_000_000_000;
   private elapsedMs = 0;
   private readonly timers = new Set<{ readonly dueMs: number; readonly task: () => void }>();
-  private recovery: Recovery | undefined;
+  private recovery: DatabaseRecovery | undefined;
 
-  constructor() {
-    this.coordinator = new Coordinator({
-      name: "n1",
-      replica: this,
-      keyspaces: new Map(),
-      timers: this,
-      onError: assert.ifError,
-    });
-    this.apply({ type: "nameLedger", ledger: "home" });
-  }
-
-  /** Registers the databases and starts recovery, with its default times. */
+  /** Starts recovery at the databases. It removes old marker rows once a minute. */
   recover(databases: Readonly<Record<string, Partial<Resource>>>): Resources {
-    const registered = this.ledger.participants;
-    for (const name of Object.keys(databases)) {
-      const registration = { name, type: "postgres", url: "", secret: "", identity: "" } as const;
-      this.apply({ type: "register", registration });
-    }
     const participants: Resources = {
-      get names() {
-        return [...registered.keys()];
-      },
+      names: Object.keys(databases),
       get: (name) => Future.of({ ...EMPTY, ...databases[name] }),
     };
-    this.recovery = new Recovery({
+    this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
-      coordinator: this.coordinator,
+      sweepMs: 60_000,
+      timers: this,
       participants,
-      ledgerName: "home",
       isTemporary: (error) => messageOf(error) === "connection lost",
+      isUsed: () => true,
       onEvent: (event) => void this.events.push(event),
     });
     return participants;
   }
 
   newTx(random: string, timeoutMs: number = 10_000): TxId {
-    return txIdOf({ ledger: "home", deadlineMs: this.nowMs + timeoutMs }, random);
-  }
-
-  apply(command: LedgerCommand, timeMs: number = this.nowMs): LedgerResult {
-    return this.ledger.apply(encodeCommand(command), { timeMs });
+    return txIdOf({ ledger: "ledger001", deadlineMs: this.nowMs + timeoutMs }, random);
   }
 
   /** Advances simulated time in small steps. */
@@ -90,17 +55,6 @@ export class TestNode implements LedgerReplica, Timers {
       }
       this.recovery?.tick();
     }
-  }
-
-  execute(command: LedgerCommand): Reply<Executed> {
-    if (!this.hasQuorum) return Future.of({ type: "unanswered", reason: "timeout" });
-    this.commands.push(command);
-    this.onCommand?.();
-    return Future.of(this.apply(command));
-  }
-
-  refresh(): Reply<boolean> {
-    return Future.of(this.hasQuorum);
   }
 
   now(): number {

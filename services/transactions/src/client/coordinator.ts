@@ -1,6 +1,6 @@
 /**
- * Transactions without a cluster. One of the databases stores each transaction's commit decision, and this process
- * takes part in recovery.
+ * What all runs of one `Transactions` object share: the participants, the idempotency keys, and this process's part in
+ * recovery. The coordinator keeps no decisions, because one of the databases stores each of them.
  *
  * A branch's name includes the deciding database, and MariaDB needs that name before the first query. So the deciding
  * database is chosen before the first branch begins. If the choice turns out to be wrong, a run with `retry` tries
@@ -8,30 +8,24 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { branchId, DatabaseRecovery, parseTxId, RECOVERY_DEFAULTS } from "@quorate/commit/ledger";
+import { branchId, DatabaseRecovery, parseTxId, RECOVERY_DEFAULTS, resolveOutcome } from "@quorate/commit/ledger";
 import { pause, QuorateError, waitFor } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
 import { type Connections, Directory } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
-import { CannotPrepare } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { logRecovery } from "../recovery-log.ts";
-import { backgroundTimers } from "../tasks.ts";
+import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
-import { TransactionAborted } from "./aborted.ts";
-import { askDecider, type Begun, type Coordination, type Plan } from "./coordination.ts";
+import { LostCommit } from "./aborted.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
-import { newTxId, type Transaction } from "./transaction.ts";
+import type { Stop } from "./stop.ts";
+import { type AttemptOptions, newTxId, type Transaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
-/**
- * Interval between removals of old marker rows, which record committed branches. It is long because every instance of
- * the application does this.
- */
-const SWEEP_MS = 300_000;
 /**
  * A short wait with two uses. The first transactions wait this long for all databases to be checked. `close` waits this
  * long for recovery to poll each database once.
@@ -42,9 +36,21 @@ const POLLED_MS = 10;
  * A transaction's name contains an id of the database that decides it. This placeholder is used while that database has
  * not passed its initial check. A transaction with such a name cannot commit.
  */
-const UNKNOWN = "0";
+const UNKNOWN = "000000000";
 
-export class WithoutCluster implements Coordination {
+/** The settings of one attempt. */
+export interface Plan {
+  /** The idempotency key; "" without one. */
+  readonly key: string;
+  readonly decidedBy: string | undefined;
+  /** The deadline for all attempts at the transaction together, by `performance.now`. */
+  readonly deadlineMs: number;
+  readonly stop: Stop;
+}
+
+type Begun = Pick<AttemptOptions, "name">;
+
+export class Coordinator {
   readonly participants: Connections;
   private readonly directory: Directory;
   /**
@@ -67,7 +73,6 @@ export class WithoutCluster implements Coordination {
     this.keys = new KeyTable(this.participants, directory.databases[0]?.name ?? "");
     this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
-      sweepMs: SWEEP_MS,
       timers: backgroundTimers,
       participants: this.forRecovery,
       isTemporary,
@@ -95,6 +100,7 @@ export class WithoutCluster implements Coordination {
     };
   }
 
+  /** Returns the transaction that has committed with the plan's idempotency key, if any. */
   async committedWith({ key, deadlineMs, stop: { signal } }: Plan): Promise<TxId | undefined> {
     try {
       return await within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
@@ -104,6 +110,7 @@ export class WithoutCluster implements Coordination {
     }
   }
 
+  /** Starts an attempt, and returns the function that names its transaction. */
   begin(plan: Plan): Begun | Promise<Begun> {
     const { deadlineMs, decidedBy, stop } = plan;
     const { directory } = this;
@@ -124,41 +131,36 @@ export class WithoutCluster implements Coordination {
         const decider = decidedBy ?? this.chooseDecider(key === "" ? used : [...used, this.keys.name]);
         return { id: newTxId(directory.known(decider)?.ledger ?? UNKNOWN, dueMs), decider };
       },
-      readKeys: (name) => Promise.reject(needsCluster(name)),
     };
   }
 
+  /** Runs after the application's work, while the branches still accept queries. */
   afterWork(tx: Transaction, { key }: Plan): Promise<void> | undefined {
-    if (tx.hasKeys) throw needsCluster("a key space");
-    if (key !== "") return this.keys.insert(tx, key, branchId(tx.id, tx.decider!)).then(() => this.checkDecider(tx));
+    if (key !== "") return this.keys.insert(tx, key, branchId(tx.id, tx.decider)).then(() => this.checkDecider(tx));
     this.checkDecider(tx);
     return undefined;
   }
 
   private checkDecider(tx: Transaction): void {
-    const { id, decider = "" } = tx;
+    const { id, decider } = tx;
     // The transaction's name contains an id of the deciding database. It no longer matches if that database was
     // replaced during the attempt.
     if (!id.startsWith(`q.${this.directory.known(decider)?.ledger}.`)) {
-      throw new TransactionAborted(id, "lost", decider);
+      throw new LostCommit(decider);
     }
   }
 
-  ledgerFor(tx: Transaction): ReturnType<Coordination["ledgerFor"]> {
-    const ledgers = new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
-    // Without a cluster, a database decides every transaction that has a branch, so there is no ledger to call.
-    const refuse = () => Promise.reject(needsCluster("the ledger"));
-    return { commit: refuse, abort: refuse, ledgerOf: (name) => ledgers.get(name) };
+  /** Returns the ids that the ledgers of the transaction's databases have now. */
+  ledgersOf(tx: Transaction): ReadonlyMap<string, string | undefined> {
+    return new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
   }
 
-  refresh(_: Transaction, error: unknown, participant: string | undefined): Promise<boolean> {
-    return Promise.resolve(participant !== undefined && this.directory.forgetAfter(error, participant));
+  /** Returns whether an error means that a database was replaced. It is then checked again before its next use. */
+  forgetAfter(error: unknown, participant: string | undefined): boolean {
+    return participant !== undefined && this.directory.forgetAfter(error, participant);
   }
 
-  betterDecider(_: Transaction, error: unknown): string | undefined {
-    return error instanceof CannotPrepare ? error.participant : undefined;
-  }
-
+  /** Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first. */
   async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
     // Check that our participant of this name is the database that decided the transaction, and refuse only if it
@@ -167,10 +169,20 @@ export class WithoutCluster implements Coordination {
     if (found === undefined) {
       throw new QuorateError(
         "refused",
-        `none of these databases has decided ${tx}: use a client with the same participants or endpoints as its run`,
+        `none of these databases has decided ${tx}: use a client with the same participants as its run`,
       );
     }
-    return askDecider(this.participants, tx, Date.now(), signal);
+    signal.throwIfAborted();
+    const timers = new ExpiringTimers();
+    signal.addEventListener("abort", () => timers.expire());
+    const get = async (name: string) => {
+      signal.throwIfAborted();
+      const database = await this.participants.get(name, ledger);
+      // The query aborts an undecided transaction, so it must not begin after the caller has given up.
+      signal.throwIfAborted();
+      return database;
+    };
+    return perform(resolveOutcome({ participants: { get }, timers }, tx, Number.MAX_SAFE_INTEGER));
   }
 
   /** @param deadlineMs - The latest end of the wait for recovery, by `performance.now`. */
@@ -212,8 +224,4 @@ export class WithoutCluster implements Coordination {
     };
     return directory.databases.reduce((best, each) => (rank(each) < rank(best) ? each : best)).name;
   }
-}
-
-function needsCluster(what: string): QuorateError {
-  return new QuorateError("refused", `${what} needs a cluster: set endpoints, and leave out decidedBy`);
 }

@@ -1,16 +1,16 @@
-/** Transactions without a cluster. `plain` and `plain2` are on a PostgreSQL with default settings. */
+/** Decisions, recovery and keys in real databases. `plain` and `plain2` are on a PostgreSQL with default settings. */
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test, type TestContext } from "node:test";
 
-import { branchId, DATABASE_LEDGERS, nameAt, parseTxId, type RecoveryEvent } from "@quorate/commit/ledger";
+import { branchId, nameAt, parseTxId, type RecoveryEvent } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { Administration } from "../administration.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
-import { addresses, administer, manager, urlOf } from "../participants/databases.fixture.ts";
+import { addresses, administer, created, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { withPassword } from "../participants/participant.ts";
 import { collecting } from "../services.fixture.ts";
@@ -39,7 +39,11 @@ function counts(...urls: readonly string[]): Promise<readonly number[]> {
   return Promise.all(urls.map(async (url) => (await sql(url, "SELECT id FROM items")).length));
 }
 
-function open(t: TestContext, participants: Record<string, string>, options: TransactionsOptions = {}): PooledClient {
+function open(
+  t: TestContext,
+  participants: Record<string, string>,
+  options: Partial<TransactionsOptions> = {},
+): PooledClient {
   const transactions = new PooledClient(participants, { retry: true, ...options });
   t.after(() => transactions.close());
   return transactions;
@@ -87,7 +91,7 @@ before(async () => {
 });
 after(() => server.remove());
 beforeEach(async () => {
-  await until("the databases exist", () => manager.ledger.participants.size === 3, 60_000);
+  await created;
   await Promise.all([a, b, m, plain, plain2].map((url) => sql(url, "DELETE FROM items")));
 });
 
@@ -126,18 +130,16 @@ test("the deciding database is one that cannot prepare, else PostgreSQL, else th
   assert.deepEqual(await decider({ absent, m, b }, insertInto("m", "b")), ["b", 1]);
 });
 
-test("a database with NOTIFY decides, with or without a cluster", async (t) => {
-  for (const options of [{}, { endpoints: [manager.endpoint] }]) {
-    const transactions = open(t, addresses, options);
-    const notifyAt = (...names: readonly string[]) =>
-      transactions.commit(async (tx) => {
-        await insertInto("a", "b", "m")(tx);
-        for (const name of names) await query(tx, name, "NOTIFY jobs");
-      });
-    assert.equal(parseTxId((await notifyAt("b")).tx)!.decider, "b");
-    await assert.rejects(notifyAt("a", "b"), /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/);
-  }
-  assert.deepEqual(await counts(a, b, m), [2, 2, 2]);
+test("a database with NOTIFY decides", async (t) => {
+  const transactions = open(t, addresses);
+  const notifyAt = (...names: readonly string[]) =>
+    transactions.commit(async (tx) => {
+      await insertInto("a", "b", "m")(tx);
+      for (const name of names) await query(tx, name, "NOTIFY jobs");
+    });
+  assert.equal(parseTxId((await notifyAt("b")).tx)!.decider, "b");
+  await assert.rejects(notifyAt("a", "b"), /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/);
+  assert.deepEqual(await counts(a, b, m), [1, 1, 1]);
 });
 
 test("a new copy and a running one end the branches that a killed copy has left", async (t) => {
@@ -211,22 +213,6 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
   }
 });
 
-test("a cluster registers a PostgreSQL with default settings, and lets it decide", async (t) => {
-  const warning = await manager.register({ name: "plain", type: "postgres", url: server.url }, server.password);
-  assert.match(warning, /prepared transactions are off.*ALTER SYSTEM SET/);
-  const { tx } = await open(t, { m, plain }, { endpoints: [manager.endpoint] }).commit(insertInto("m", "plain"));
-  assert.deepEqual([parseTxId(tx)!.decider, await counts(m, plain)], ["plain", [1, 1]]);
-  await until(async () => (await manager.server.unregister("plain")) === "");
-});
-
-test("with decidedBy, a client of a cluster needs no node", async (t) => {
-  const transactions = open(t, { a, m }, { endpoints: ["127.0.0.1:1"] });
-  await transactions.run(insertInto("a", "m"), { decidedBy: "a" });
-  assert.deepEqual(await counts(a, m), [1, 1]);
-  const other = transactions.run(insertInto("a", "m"), { timeoutMs: 2000 });
-  await assert.rejects(other, /no node answers at 127.0.0.1:1: start a node/);
-});
-
 test("a client goes on after the tables or the whole database were dropped", async (t) => {
   const transactions = open(t, { plain2, m });
   await transactions.run(insertInto("plain2", "m"));
@@ -277,18 +263,14 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
   ] as const) {
     const { tx } = await transactions.commit(insertInto(decidedBy, follower), { decidedBy });
     const database = (await participants.get(follower))!;
-    assert.ok((await database.markers(DATABASE_LEDGERS, -60_000)).includes(tx));
+    assert.ok((await database.markers(-60_000)).includes(tx));
   }
 });
 
 test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
-  assert.throws(() => new Transactions({}), /participants must include a database/);
+  assert.throws(() => new Transactions({ participants: {} }), /participants must include a database/);
   assert.throws(() => new Transactions({ participants: { a: undefined } }), /a: its address must begin with/);
   const transactions = open(t, { plain, plain2, m });
-  await assert.rejects(
-    transactions.run((tx) => tx.keyspace("etcd").put("a", "b")),
-    /needs a cluster: set endpoints/,
-  );
   const work = insertInto("plain", "plain2", "m");
   const { message } = await transactions.run(work).then(
     () => assert.fail(),
