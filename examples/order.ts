@@ -17,6 +17,7 @@ await stockPool.query("CREATE TABLE stock AS SELECT 'lamp' AS item, 2 AS count")
 const transactions = new Transactions({
   participants: {
     stock: { url: STOCK_URL, orm: fromMysql2(stockPool) },
+    // The last database commits first and stores the decision, so a PostgreSQL with default settings belongs here.
     orders: { url: ORDERS_URL, orm: fromPg(ordersPool) },
   },
 });

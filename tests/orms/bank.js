@@ -20,9 +20,10 @@ const { checking, savings, loans } = participants;
 const transactions = new Transactions({
   retry: true,
   participants: {
-    checking: withDrizzle(checking),
     savings: withDrizzle(savings),
     loans: { url: loans, orm: fromKnex(knex({ client: "mysql2", connection: loans, log: { warn() {} } })) },
+    // This PostgreSQL cannot prepare, so it must be the last.
+    checking: withDrizzle(checking),
   },
   logger: {
     debug() {},

@@ -98,16 +98,13 @@ async function measure(what: string, orders: string, loads: Readonly<Record<stri
 
 async function measureAll(): Promise<void> {
   const sameRows = (tx: DistributedTransaction<Databases>) => update(tx, 0);
-  // One database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
-  // prepare step in that role.
-  const options = { decidedBy: "stock" };
   await measure("opposite lock orders instead of one", postgres.url, {
     [OURS]: { callers: 8, work: (tx, caller) => update(tx, 0, caller >= 4) },
     [BASELINE]: { callers: 8, work: sameRows },
   });
   await measure("24 callers instead of 12 behind PgBouncer", bouncer.url, {
-    [OURS]: { callers: 24, work: sameRows, options },
-    [BASELINE]: { callers: 12, work: sameRows, options },
+    [OURS]: { callers: 24, work: sameRows },
+    [BASELINE]: { callers: 12, work: sameRows },
   });
   await measure("serializable instead of default isolation", postgres.url, {
     [OURS]: { callers: 8, work: update, options: { isolation: "serializable" } },

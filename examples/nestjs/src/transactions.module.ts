@@ -22,8 +22,9 @@ function ambient(name: string, dataSource: DataSource) {
       useFactory: (orders: DataSource, stock: DataSource) =>
         new Transactions({
           participants: {
-            orders: { url: process.env.ORDERS_URL, orm: ambient("orders", orders) },
             stock: { url: process.env.STOCK_URL, orm: ambient("stock", stock) },
+            // The last database commits first and stores the decision, so this PostgreSQL needs no prepared transactions.
+            orders: { url: process.env.ORDERS_URL, orm: ambient("orders", orders) },
           },
           strict: process.env.NODE_ENV === "test",
         }),

@@ -45,7 +45,7 @@ function replaceDatabase(mock: TestContext["mock"], database: object): void {
   // The cast is needed because the method is private.
   mock.method(Directory.prototype as never, "checkNow", async function (this: Directory, candidate: { name: string }) {
     if (candidate.name !== "memory") return checkNow.call(this, candidate);
-    const known = { identity: "memory", ledger: "memory000", canPrepare: true, warnings: [] };
+    const known = { identity: "memory", ledger: "memory000", warnings: [] };
     this["checked"].set("memory", known);
     return known;
   } as never);

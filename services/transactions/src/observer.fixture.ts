@@ -24,7 +24,6 @@ import { checkParticipant } from "./participants/check.ts";
 import { candidatesOf, type Connections, Directory } from "./participants/directory.ts";
 import { withPassword } from "./participants/participant.ts";
 import { isTemporary } from "./participants/temporary.ts";
-import { collecting } from "./services.fixture.ts";
 import { backgroundTimers, perform } from "./tasks.ts";
 
 const LEDGER = "memory000";
@@ -39,7 +38,7 @@ export class Observer {
   private readonly ticker: NodeJS.Timeout;
 
   constructor(addresses: Readonly<Record<string, string>>) {
-    this.directory = new Directory(candidatesOf(addresses), collecting([]));
+    this.directory = new Directory(candidatesOf(addresses));
     this.connections = this.directory.connect(4, false);
     this.participants = {
       names: [...this.connections.names, "memory"],

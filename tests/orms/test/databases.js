@@ -30,10 +30,15 @@ after(() => Promise.all([admins.orders.end(), admins.stock.end()]));
 
 export const IS_MYSQL = !(await rows("stock", "SELECT version() AS name"))[0].name.includes("MariaDB");
 
-/** Opens a client for the running test. */
-export function open(orms, options = {}, { orders = ORDERS_URL, stock = STOCK_URL } = {}) {
+/** Puts the participants into the order in which the database `last` decides. */
+export function ordered({ orders, stock }, last) {
+  return last === "orders" ? { stock, orders } : { orders, stock };
+}
+
+/** Opens a client for the running test. The option `last` names the database to list last. */
+export function open(orms, { last, ...options } = {}, { orders = ORDERS_URL, stock = STOCK_URL } = {}) {
   const participants = { orders: { url: orders, orm: orms.orders }, stock: { url: stock, orm: orms.stock } };
-  clients.push(new Transactions({ participants, ...options }));
+  clients.push(new Transactions({ participants: ordered(participants, last), ...options }));
   return clients.at(-1);
 }
 

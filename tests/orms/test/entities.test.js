@@ -56,7 +56,7 @@ describe("MikroORM", () => {
   const FAILURES = {
     "before the flush": (tx) => tx.orders.execute(CONFLICT),
     "after the flush": (tx) => tx.stock.flush().then(() => tx.orders.execute(CONFLICT)),
-    "at the commit": (tx, transactions) => transactions.outcome(`${tx.id}.orders`),
+    "at the commit": (tx, transactions) => transactions.outcome(`${tx.id}.stock`),
   };
   for (const [moment, failAttempt] of Object.entries(FAILURES)) {
     const runTwice = async (change) => {
@@ -123,7 +123,7 @@ describe("MikroORM", () => {
       const work = async (tx) => {
         subscribe(tx[own], { afterCreate: insert, afterFlush: insert });
         create(own, 3);
-        await transactions.outcome(`${tx.id}.orders`);
+        await transactions.outcome(`${tx.id}.stock`);
       };
       await assert.rejects(transactions.run(work), /has aborted it/);
       for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5]);
@@ -163,13 +163,13 @@ describe("Sequelize", () => {
     assert.deepEqual(await counts(), [2, 4]);
   });
 
-  test("a PostgreSQL that does not decide can use findCreateFind, but not findOrCreate", async () => {
+  test("a PostgreSQL that is not last can use findCreateFind, but not findOrCreate", async () => {
     const create = (method) => (tx) =>
       Promise.all(
         NAMES.map((name) => sequelize[name].db.models.item[method]({ where: { id: 1 }, transaction: tx[name] })),
       );
-    await assert.rejects(run(create("findOrCreate"), { decidedBy: "stock" }), /temporary/);
-    await run(create("findCreateFind"), { decidedBy: "stock" });
+    await assert.rejects(run(create("findOrCreate")), /temporary/);
+    await run(create("findCreateFind"));
     await assertItems([1]);
   });
 });

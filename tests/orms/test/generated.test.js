@@ -1,6 +1,6 @@
 /**
- * Generates programs from a seed, and runs each with each ORM: first in the ORM's ordinary transaction, and then through its
- * handle in a run that also writes to the other database. The results, the errors, the calls of the ORM's hooks and the
+ * Generates programs from a seed, and runs each with each ORM: first in the ORM's ordinary transactions, one within the
+ * other, and then through the handles of a run. The results, the errors, the calls of the ORM's hooks and the
  * tables must be the same. Programs use isolation levels, access modes, roles, settings, triggers, stored functions and
  * nested savepoints, while a rival connection commits rows.
  */
@@ -12,6 +12,8 @@ import { clear, FAILURE, ids, NAMES, range, rows, setUp } from "./databases.js";
 import { application, ORMS } from "./orms.js";
 
 const PROGRAMS = 10 * Number(process.env.QUORATE_SEEDS ?? 8);
+/** As many as the smallest of the ORMs' pools has connections. */
+const CALLERS = 5;
 const LEVELS = [undefined, "read committed", "repeatable read", "serializable"];
 const EVENTS = ["Start", "Commit", "Rollback"].flatMap((each) => [
   `beforeTransaction${each}`,
@@ -87,9 +89,14 @@ const SQL = {
   },
 };
 
-function generate(seed) {
+/** Returns a function that gives random integers below its argument. */
+function randomOf(seed) {
   let state = Math.imul(seed + 1, 0x9e3779b1);
-  const below = (count) => ((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) >>> 16) % count;
+  return (count) => ((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) >>> 16) % count;
+}
+
+function generate(seed) {
+  const below = randomOf(seed);
   const pick = (list) => list[below(list.length)];
   const [name, isolationLevel] = [pick(NAMES), pick(LEVELS)];
   const block = (depth) => ({
@@ -101,7 +108,7 @@ function generate(seed) {
     }),
   });
   const accessMode = below(8) === 0 ? "read only" : undefined;
-  return { name, modes: { isolationLevel, accessMode }, decidedBy: pick(NAMES), block: block(0) };
+  return { name, modes: { isolationLevel, accessMode }, last: pick(NAMES), block: block(0) };
 }
 
 /** Runs a block of a program, and adds what it sees to `log`. */
@@ -150,6 +157,47 @@ async function outcomeOf(orm, program, log, transact) {
   return { end, log: [...log], tables: await Promise.all(contents) };
 }
 
+/** Returns a stand-in for `run` that opens the ORMs' ordinary transactions, with that of `last` as the inner one. */
+function nestedIn(app) {
+  return (work, { last, with: options = {} }) => {
+    const first = NAMES.find((name) => name !== last);
+    const inner = (outer) => app[last].transaction((own) => work({ [first]: outer, [last]: own }), options[last]);
+    return app[first].transaction(inner, options[first]);
+  };
+}
+
+/**
+ * Lets concurrent callers append to a list in the inner database, with a row lock in the outer one as its only guard. A caller
+ * that got the lock before its predecessor's rows were visible would repeat a position. Resolves to the outcomes and the list.
+ */
+async function appendConcurrently(app, seed, last, transact) {
+  const first = NAMES.find((name) => name !== last);
+  const below = randomOf(seed);
+  const callers = range(CALLERS).map(() =>
+    range(4).map(() => ({ rows: below(3), writesFirst: below(2), throws: below(5) === 0 })),
+  );
+  await clear();
+  await rows(first, "INSERT INTO items (id) VALUES (0)");
+  const append = async (tx, program) => {
+    await app[first].raw(tx[first], "SELECT id FROM items WHERE id = 0 FOR UPDATE");
+    const { length } = await app[last].all(tx[last]);
+    for (const index of range(program.rows)) {
+      await app[last].insert(tx[last], length + index + 1);
+      if (program.writesFirst) await app[first].insert(tx[first], length + index + 1);
+    }
+    if (program.throws) throw FAILURE;
+  };
+  const ends = await Promise.all(
+    callers.map(async (programs) => {
+      const own = [];
+      for (const each of programs)
+        own.push(await transact((tx) => append(tx, each), { last }).then(() => "committed", String));
+      return own;
+    }),
+  );
+  return { ends, list: await ids(last), others: (await ids(first)).length };
+}
+
 for (const [index, title] of Object.keys(ORMS).entries()) {
   test(`${title} behaves as in its ordinary transactions`, async (t) => {
     // Sequelize warns of each ordinary commit that a deferred constraint refuses.
@@ -161,20 +209,34 @@ for (const [index, title] of Object.keys(ORMS).entries()) {
     let commits = 0;
     for (const seed of range(PROGRAMS).map((each) => index * PROGRAMS + each)) {
       const program = generate(seed);
-      const { name, decidedBy } = program;
+      const { name, last } = program;
       const [orm, other] = [app[name], NAMES.find((each) => each !== name)];
       const options = orm.options(program.modes);
-      const ordinary = await outcomeOf(orm, program, logs[name], (work) => orm.transaction(work, options));
-      const enlisted = await outcomeOf(orm, program, logs[name], (work) =>
-        app.run((tx) => app[other].insert(tx[other], 1).then(() => work(tx[name])), {
-          decidedBy,
-          with: { [name]: options },
-        }),
-      );
+      const outcomeIn = (transact) =>
+        outcomeOf(orm, program, logs[name], (work) =>
+          transact((tx) => app[other].insert(tx[other], 1).then(() => work(tx[name])), {
+            last,
+            with: { [name]: options },
+          }),
+        );
+      const ordinary = await outcomeIn(nestedIn(app));
+      const enlisted = await outcomeIn(app.run);
+      // Here a run must differ: nested transactions keep the inner commit if the outer one is refused.
       const expected = ordinary.end === "committed" ? [1] : [];
       assert.deepEqual({ seed, ...enlisted, other: await ids(other) }, { seed, ...ordinary, other: expected });
       commits += expected.length;
     }
     assert.ok(commits > PROGRAMS / 4, `only ${commits} programs have committed`);
+  });
+
+  test(`${title} behaves as in nested transactions under concurrent callers`, async (t) => {
+    const app = await application(title);
+    t.after(app.close);
+    // The tests have no raw SQL for Prisma 8, so it can only be the inner one.
+    for (const last of app.orders.raw ? NAMES : ["orders"]) {
+      const ordinary = await appendConcurrently(app, index, last, nestedIn(app));
+      assert.deepEqual(await appendConcurrently(app, index, last, app.run), ordinary);
+      assert.ok(ordinary.list.length > CALLERS);
+    }
   });
 }

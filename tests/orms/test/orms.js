@@ -151,7 +151,10 @@ export const ORMS = {
   },
 };
 
-/** Sets an ORM up by its lines in the guide. Where it lacks support for a database, the plain driver takes its place. */
+/**
+ * Sets an ORM up by its lines in the guide. Where it lacks support for a database, the plain driver takes its place.
+ * `stock` is listed last, unless `run` gets the option `last: "orders"`.
+ */
 export async function application(title, options = {}) {
   const { ordersPool, stockPool, ...plain } = await runGuide(DRIVERS);
   const { scope, use } = await ORMS[title]();
@@ -164,15 +167,19 @@ export async function application(title, options = {}) {
     participants[name] = { url: process.env[`${name.toUpperCase()}_URL`], orm };
   }
   const transactions = new Transactions({ participants, ...options });
+  let reversed;
+  const withOrdersLast = () =>
+    (reversed ??= new Transactions({ participants: { stock: participants.stock, ...participants }, ...options }));
   return {
     ...app,
     transactions,
-    run: (work, own) => transactions.run(work, { timeoutMs: 60_000, ...own }),
+    run: (work, { last, ...own } = {}) =>
+      (last === "orders" ? withOrdersLast() : transactions).run(work, { timeoutMs: 60_000, ...own }),
     /** Inserts an item in both databases. */
     both: (tx, id) => app.orders.insert(tx.orders, id).then(() => app.stock.insert(tx.stock, id)),
     /** Most pools wait for their connections here, so a test that has leaked one does not end. */
     async close() {
-      await Promise.all([transactions.close(), app.orders.close?.(), app.stock.close?.()]);
+      await Promise.all([transactions.close(), reversed?.close(), app.orders.close?.(), app.stock.close?.()]);
       await Promise.all([ordersPool.end(), stockPool.end(), made.mariadbPool?.end()]);
     },
   };

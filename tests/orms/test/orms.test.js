@@ -26,10 +26,10 @@ for (const name of NAMES) await setUp(name, "CREATE TABLE IF NOT EXISTS hot (id 
 
 const FOR_ALL = {
   async "commits and aborts in both databases, whichever decides"({ run, both, orders, stock }) {
-    for (const [id, decidedBy] of NAMES.entries()) {
-      assert.equal(await run((tx) => both(tx, id).then(() => 7), { decidedBy }), 7);
+    for (const [id, last] of NAMES.entries()) {
+      assert.equal(await run((tx) => both(tx, id).then(() => 7), { last }), 7);
       await assert.rejects(
-        run((tx) => both(tx, 5).then(fail), { decidedBy }),
+        run((tx) => both(tx, 5).then(fail), { last }),
         (error) => error === FAILURE,
       );
     }
@@ -37,8 +37,8 @@ const FOR_ALL = {
     await assertItems([0, 1, 2]);
   },
   async "an error that has failed PostgreSQL's transaction aborts the run, even if it is caught"({ run, both }) {
-    for (const decidedBy of NAMES) {
-      await assert.rejects(run((tx) => both(tx, 1).then(() => both(tx, 1).catch(() => {})), { decidedBy }));
+    for (const last of NAMES) {
+      await assert.rejects(run((tx) => both(tx, 1).then(() => both(tx, 1).catch(() => {})), { last }));
     }
     await assertItems([]);
   },
@@ -152,7 +152,7 @@ const WITH_SQL = {
       stock.afterCommit?.(tx.stock, () => hooks++);
       await orders.raw(tx.orders, "INSERT INTO later VALUES (1), (1)");
     };
-    for (const decidedBy of NAMES) await assert.rejects(run(work, { decidedBy }), { code: "23505" });
+    for (const last of NAMES) await assert.rejects(run(work, { last }), { code: "23505" });
     await assertItems([]);
     assert.equal(hooks, 0);
   },

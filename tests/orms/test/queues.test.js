@@ -17,6 +17,8 @@ import { application, DRIVERS } from "./orms.js";
 const app = await application(DRIVERS);
 const addJob = (client, task, data) => client.query("SELECT graphile_worker.add_job($1, $2)", [task, data]);
 const [{ server_version_num: version }] = await rows("orders", "SHOW server_version_num");
+/** The queues send NOTIFY, so their database must be the last. */
+const LAST = { last: "orders" };
 const OPTIONS = { skip: version < 130_000 && "the queues need PostgreSQL 13" };
 
 test("pg-boss enqueues if and only if the other database commits", OPTIONS, async (t) => {
@@ -41,7 +43,12 @@ test("the guide's outbox sends the invoice when the order is in both databases",
   t.after(() => boss.stop());
   const sent = Promise.withResolvers();
   const sendInvoice = async () => sent.resolve([await ids("orders"), await ids("stock")]);
-  const scope = { boss, transactions: app.transactions, placeOrder: (tx) => app.both(tx, 1), sendInvoice };
+  const scope = {
+    boss,
+    transactions: open({ orders: app.orders.orm, stock: app.stock.orm }, LAST),
+    placeOrder: (tx) => app.both(tx, 1),
+    sendInvoice,
+  };
   await runGuide("Work that must happen", scope, "transactions-run");
   assert.deepEqual(await sent.promise, [[1], [1]]);
 });
@@ -57,9 +64,9 @@ test("graphile-worker enqueues if and only if the other database commits", OPTIO
 /** Commits a job and a row with this id, and aborts another pair. */
 async function enqueue(id, send) {
   const write = (tx, each) => app.stock.insert(tx.stock, each).then(() => send(tx.orders, each));
-  await app.run((tx) => write(tx, id));
+  await app.run((tx) => write(tx, id), LAST);
   await assert.rejects(
-    app.run((tx) => write(tx, -id).then(fail)),
+    app.run((tx) => write(tx, -id).then(fail), LAST),
     FAILURE,
   );
 }
@@ -82,7 +89,7 @@ test(
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     const stock = Object.assign(new URL(target), { host: `127.0.0.1:${proxy.address().port}` }).href;
     const pool = mysql.createPool(stock);
-    const transactions = open({ orders: app.orders.orm, stock: fromMysql2(pool) }, {}, { stock });
+    const transactions = open({ orders: app.orders.orm, stock: fromMysql2(pool) }, LAST, { stock });
     t.after(() => pool.end().then(() => proxy.close()));
     const running = transactions.run(async (tx) => {
       await tx.stock.query("INSERT INTO items (id) VALUES (1)");

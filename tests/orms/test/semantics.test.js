@@ -101,12 +101,7 @@ describe("a nested run", () => {
   });
 
   test("refuses options that cannot take effect, and must be awaited", async () => {
-    for (const options of [
-      { key: "k" },
-      { isolation: "serializable" },
-      { decidedBy: "stock" },
-      { with: { stock: {} } },
-    ]) {
+    for (const options of [{ key: "k" }, { isolation: "serializable" }, { with: { stock: {} } }]) {
       await assert.rejects(
         run(() => inner(options)),
         /outer run/,
@@ -239,7 +234,7 @@ test("the application's own lost connection causes no retry", async () => {
 
 test("a transaction that recovery has refused too early runs again", async () => {
   let calls = 0;
-  await run((tx) => app.both(tx, ++calls).then(() => calls === 1 && transactions.outcome(`${tx.id}.orders`)));
+  await run((tx) => app.both(tx, ++calls).then(() => calls === 1 && transactions.outcome(`${tx.id}.stock`)));
   await assertItems([2]);
 });
 
@@ -316,7 +311,7 @@ describe("without `retry`", () => {
 
   test("a failed commit is not repeated, also if the run overrides its client's option", async () => {
     let calls = 0;
-    const work = (tx) => app.both(tx, ++calls).then(() => transactions.outcome(`${tx.id}.orders`));
+    const work = (tx) => app.both(tx, ++calls).then(() => transactions.outcome(`${tx.id}.stock`));
     await assert.rejects(run(work, { retry: false }), /nothing was committed/);
     assert.equal(calls, 1);
   });

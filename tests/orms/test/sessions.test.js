@@ -44,12 +44,14 @@ function single(t, { orders: forOrders, stock: forStock, url } = {}) {
   const orders = new pg.Pool({ connectionString: ORDERS_URL, max: 1, ...forOrders });
   const stock = mysql.createPool({ uri: STOCK_URL, connectionLimit: 1, ...forStock });
   t.after(() => Promise.all([orders.end(), stock.end()]));
-  const transactions = open({ orders: fromPg(orders), stock: fromMysql2(stock) }, {}, { orders: url });
+  const orms = { orders: fromPg(orders), stock: fromMysql2(stock) };
+  const transactions = open(orms, {}, { orders: url });
   return {
     orders,
     stock,
     transactions,
-    run: (work, options) => transactions.run(work, { timeoutMs: 60_000, ...options }),
+    run: (work, { last, ...options } = {}) =>
+      (last ? open(orms, { last }, { orders: url }) : transactions).run(work, { timeoutMs: 60_000, ...options }),
   };
 }
 
@@ -124,7 +126,7 @@ test("a session keeps its role, settings and prepared statements, and gets none 
     await both(tx, id);
     assert.deepEqual((await tx.orders.query("SELECT current_user")).rows, [{ current_user: "web" }]);
   };
-  const all = [{ isolation: "serializable" }, {}, { decidedBy: "stock" }, { key: "as web", decidedBy: "stock" }];
+  const all = [{ isolation: "serializable" }, {}, { key: "as web" }, { key: "as web", last: "orders" }];
   for (const [id, options] of all.entries()) {
     await assert.rejects(
       run((tx) => work(tx, id).then(fail), options),
@@ -153,13 +155,13 @@ test("the drivers' options do not disturb our statements, and prepared statement
   const { run } = single(t, { orders: { pipeline: true }, stock });
   const count = () => rows("stock", "SHOW GLOBAL STATUS LIKE 'Prepared_stmt_count'");
   const before = await count();
-  for (const [index, decidedBy] of NAMES.entries()) {
+  for (const [index, last] of NAMES.entries()) {
     const work = async (tx) => {
       await tx.orders.query({ name: "add", text: insert("$1") }, [index]);
       await new Promise((resolve) => tx.orders.query({ name: "add", values: [index + 2] }, resolve));
       for (const id of [index, index + 2]) await tx.stock.execute(insert(":id"), { id });
     };
-    await run(work, { decidedBy, retry: true });
+    await run(work, { last, retry: true });
   }
   await assertItems(range(4));
   assert.deepEqual(await count(), before);
@@ -289,7 +291,7 @@ test("the lock with which a slow commit shows that it is alive does not stay on 
   await rival.query("BEGIN; INSERT INTO slow VALUES (1)");
   const named = Promise.withResolvers();
   const work = (tx) => (named.resolve(tx.id), both(tx, 1).then(() => tx.orders.query("INSERT INTO slow VALUES (1)")));
-  const running = single(t).run(work, { decidedBy: "stock" });
+  const running = single(t).run(work);
   const id = await named.promise;
   const isClaimed = async () =>
     (await rows("stock", `SELECT coalesce(IS_USED_LOCK('${id}'), IS_USED_LOCK('${id}.stock')) AS holder`))[0].holder !==
@@ -314,8 +316,9 @@ test("an outage rejects only the runs that use that database", async (t) => {
 
 test("a key works for a run that does not use the database of the keys", async (t) => {
   const { run } = single(t);
-  for (const id of [1, 2]) await run(({ stock }) => stock.query(insert(id)), { using: ["stock"], key: "only stock" });
-  await assertItems([], [1]);
+  for (const id of [1, 2])
+    await run(({ orders }) => orders.query(insert(id)), { using: ["orders"], key: "only orders" });
+  await assertItems([1], []);
 });
 
 test("ORMs with read replicas, with a pool of the application, or with the driver mariadb are enlisted", async (t) => {

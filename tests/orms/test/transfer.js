@@ -7,7 +7,7 @@ import { Socket } from "node:net";
 
 import { application } from "./orms.js";
 
-const [id, decidedBy, moment, fatal] = process.argv.slice(2);
+const [id, last, moment, fatal] = process.argv.slice(2);
 /** Matches the first request of a branch. Recovery's connections never send it, and are not counted. */
 const FIRST = /tcp_keepalives_idle|@quorate = GET_LOCK/;
 /** Matches what is sent only if the machine is slow: the probes, the claim, and the vote that follows a running probe. */
@@ -29,6 +29,6 @@ for (const method of ["_write", "_writev"]) {
 }
 
 const { run, both } = await application(process.env.ORM);
-await run((tx) => both(tx, Number(id)), { decidedBy });
+await run((tx) => both(tx, Number(id)), { last });
 console.log(requests);
 process.exit();

@@ -137,10 +137,10 @@ for (const [line, database] of ["PostgreSQL", "MariaDB"].entries()) {
       const [orders, stock] = process.argv.slice(1).map((url) => {
         return { url, orm: url.startsWith("postgres") ? fromPg(new pg.Pool({ connectionString: url })) : fromMysql2(mysql.createPool(url)) };
       });
-      await new Transactions({ participants: { orders, stock } }).run(async (tx) => {
+      await new Transactions({ participants: { stock, orders } }).run(async (tx) => {
         await tx.orders.query("INSERT INTO slow VALUES (1)");
         await tx.stock.query("INSERT INTO repaired VALUES (1)");
-      }, { decidedBy: "orders", timeoutMs: 60_000 });`;
+      }, { timeoutMs: 60_000 });`;
     const instance = new Program(
       process.execPath,
       ["--input-type=module", "--eval", code, orders, stock],

@@ -3,10 +3,13 @@
  * (its parts at each participant), requests the decision, and applies the outcome. If the client fails in between,
  * recovery finishes the branches.
  *
- * The decision is made by a database, the _decider_. It is the only participant, or else a database that was chosen
- * before the first branch began. Once all other branches are prepared, the decider commits its own branch in one phase.
+ * The decision is made by a database, the _decider_. It is the only participant, or else the last of the transaction's
+ * databases. Once all other branches are prepared, the decider commits its own branch in one phase.
  * Every branch writes a _marker row_ that is visible only if the branch commits, so the decider's marker row records
  * the decision.
+ *
+ * The other databases then commit from the last to the first, like nested transactions. So a lock in one database is
+ * held until the later ones have committed, and can guard their data too.
  *
  * If the decider's answer is lost, the client looks for that row. If there is none, it inserts a row with the same name
  * that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit optimizations
@@ -30,6 +33,8 @@ export interface Attempt {
    * database may decide instead.
    */
   readonly decidedBy: string;
+  /** The databases that the application works in, with the outermost first. */
+  readonly databases: readonly string[];
   /** The transaction's time limit, as a deadline on the driver's monotonic clock. */
   readonly deadlineMs: number;
   /**
@@ -250,12 +255,19 @@ export class Commit {
     const open = new Map(this.branches);
     if (outcome === "committed") open.delete(this.decider ?? "");
     if (open.size === 0) return [];
-    const tasks = Array.from(open.keys(), (name) => this.settleBranch(name, outcome, open));
+    const nested = outcome === "committed" ? this.attempt.databases.filter((name) => open.has(name)) : [];
+    const others = [...open.keys()].filter((name) => !nested.includes(name));
+    const tasks = [this.commitOutwards(nested, open), ...others.map((name) => this.settleBranch(name, outcome, open))];
     yield* orElse(withDeadline(this.driver.timers, this.deadlineOf("settle"), together(tasks)), []);
     // Stop waiting for the remaining branches. A branch may still be waiting for a connection, or its database may be
     // waiting for a standby.
     for (const branch of open.values()) abandon(branch);
     return [...open.keys()];
+  }
+
+  /** Commits the branches in nested databases one by one, beginning with the innermost. */
+  private *commitOutwards(nested: readonly string[], open: Map<string, Reply<ResourceBranch>>): Task<void> {
+    for (const name of nested.toReversed()) yield* this.settleBranch(name, "committed", open);
   }
 
   /** Commits or rolls back one branch, and removes it from `open` if that succeeds. */

@@ -110,37 +110,79 @@ test("copies that start at once write atomically to MariaDB and a PostgreSQL wit
   await assert.rejects(open(t, { m: b, plain: a }).outcome(results[0]!.tx), /none of these databases/);
 });
 
-test("the deciding database is one that cannot prepare, else PostgreSQL, else the first one", async (t) => {
+test("the last of a run's databases decides, whatever their settings, unless only one has written", async (t) => {
   const decider = async (participants: Record<string, string>, work: ReturnType<typeof insertInto>) => {
     const transactions = open(t, participants);
     const { tx } = await transactions.commit(work, {
       using: Object.keys(participants).filter((name) => !["absent", "unused"].includes(name)),
     });
     assert.equal(await transactions.outcome(tx), "committed");
-    return [parseTxId(tx)!.decider, work.runs];
+    return parseTxId(tx)!.decider;
   };
-  assert.deepEqual(await decider({ a, plain }, insertInto("a", "plain")), ["plain", 1]);
-  assert.deepEqual(await decider({ m, a }, insertInto("m", "a")), ["a", 1]);
-  assert.deepEqual(await decider({ b, a }, insertInto("a", "b")), ["b", 1]);
-  assert.deepEqual(await decider({ unused: plain, a, m }, insertInto("a", "m")), ["a", 1]);
-  assert.deepEqual(await decider({ plain, m }, insertInto("m")), ["m", 1]);
-  assert.deepEqual(await decider({ plain, a, m }, insertInto("a", "m")), ["plain", 1]);
-  assert.deepEqual(await decider({ plain, plain2, m }, insertInto("m", "plain2")), ["plain2", 2]);
   const absent = "postgres://app@127.0.0.1:1/shop";
-  assert.deepEqual(await decider({ absent, m, b }, insertInto("m", "b")), ["b", 1]);
+  assert.equal(await decider({ a, plain }, insertInto("a", "plain")), "plain");
+  assert.equal(await decider({ a, m }, insertInto("m", "a")), "m");
+  assert.equal(await decider({ m, a }, insertInto("m", "a")), "a");
+  assert.equal(await decider({ a, m, unused: plain }, insertInto("a", "m")), "m");
+  assert.equal(await decider({ m, b, absent }, insertInto("m", "b")), "b");
+  assert.equal(await decider({ a, m, plain }, insertInto("a", "m")), "plain");
+  assert.equal(await decider({ plain, m }, insertInto("plain")), "plain");
 });
 
-test("a database with NOTIFY decides", async (t) => {
-  const transactions = open(t, addresses);
-  const notifyAt = (...names: readonly string[]) =>
-    transactions.commit(async (tx) => {
-      await insertInto("a", "b", "m")(tx);
-      for (const name of names) await query(tx, name, "NOTIFY jobs");
-    });
-  assert.equal(parseTxId((await notifyAt("b")).tx)!.decider, "b");
-  await assert.rejects(notifyAt("a", "b"), /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/);
-  assert.deepEqual(await counts(a, b, m), [1, 1, 1]);
+test("only the last database can use NOTIFY or a temporary table, and the others' error names both remedies", async (t) => {
+  const transactions = open(t, { a, m, b });
+  for (const text of ["NOTIFY jobs", "CREATE TEMPORARY TABLE notes (id int) ON COMMIT DROP"]) {
+    const work = insertInto("a", "b", "m");
+    const runAt = (name: string) => transactions.run((tx) => work(tx).then(() => query(tx, name, text)));
+    await runAt("b");
+    await assert.rejects(
+      runAt("a"),
+      /nothing was committed: a: .*(NOTIFY|temporary).*list it last.* or move that work/,
+    );
+    assert.equal(work.runs, 2);
+  }
+  assert.deepEqual(await counts(a, b, m), [2, 2, 2]);
 });
+
+test("a PostgreSQL without prepared transactions causes one warning, unless it is listed last", async (t) => {
+  for (const [participants, expected] of [
+    [{ m, plain }, 0],
+    [{ plain, m }, 1],
+  ] as const) {
+    const warnings: object[] = [];
+    const transactions = open(t, participants, { logger: collecting(warnings) });
+    for (const name of ["plain", "m"]) await transactions.run(insertInto(name));
+    assert.deepEqual(
+      warnings,
+      Array.from({ length: expected }, () => ({ participant: "plain" })),
+    );
+  }
+});
+
+for (const order of [
+  ["a", "m"],
+  ["m", "a"],
+  ["a", "m", "b"],
+  ["m", "b", "a"],
+] as const) {
+  test(`a row lock in the first of ${order.join(", ")} guards a counter in each later database`, async (t) => {
+    const urls = order.map((name) => addresses[name]);
+    for (const url of urls) await sql(url, "INSERT INTO items VALUES (0, 0)");
+    const transactions = open(t, Object.fromEntries(order.map((name) => [name, addresses[name]])), { retry: false });
+    const increment = async (tx: DistributedTransaction): Promise<void> => {
+      await query(tx, order[0], "SELECT id FROM items FOR UPDATE");
+      for (const name of order.slice(1)) {
+        const [row] = await query(tx, name, "SELECT amount FROM items");
+        await query(tx, name, `UPDATE items SET amount = ${Number(row!["amount"]) + 1}`);
+      }
+    };
+    const callers = Array.from({ length: 10 }, async () => {
+      for (let run = 0; run < 15; run++) await transactions.run(increment, { timeoutMs: 60_000 });
+    });
+    await Promise.all(callers);
+    for (const url of urls.slice(1)) assert.deepEqual(await sql(url, "SELECT amount FROM items"), [{ amount: 150 }]);
+  });
+}
 
 test("a new copy and a running one end the branches that a killed copy has left", async (t) => {
   const events: RecoveryEvent[] = [];
@@ -194,27 +236,27 @@ test("an administrator lists and resolves transactions, which another applicatio
 });
 
 test("one of the runs with an idempotency key commits, until the key is a day old", async (t) => {
-  for (const [participants, first] of [
-    [{ plain, m }, plain],
-    [{ m, plain }, m],
+  for (const [participants, last] of [
+    [{ m, a }, a],
+    [{ a, m }, m],
   ] as const) {
-    const keys = first === m ? "quorate_m.keys" : "quorate_tx.keys";
+    const keys = last === m ? "quorate_m.keys" : "quorate_tx.keys";
     const [before = 0] = await counts(m);
     const clients = Array.from({ length: 5 }, () => open(t, participants));
-    const run = (index: number) => clients[index]!.commit(insertInto("m", "plain"), { key: "invoice 7" });
+    const run = (index: number) => clients[index]!.commit(insertInto("m", "a"), { key: "invoice 7" });
     const results = [...(await Promise.all([run(0), run(1), run(2)])), await run(3)];
     // Each client removes old keys in the background. Only the last one may do so, after it has looked the key up.
     await Promise.all(clients.slice(0, 4).map((each) => each.close()));
     assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
-    assert.deepEqual(await counts(m, plain), [before + 1, before + 1]);
-    await sql(first, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
+    assert.deepEqual(await counts(m, a), [before + 1, before + 1]);
+    await sql(last, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
     await run(4);
-    await until(async () => (await sql(first, `SELECT 1 FROM ${keys}`)).length === 0);
+    await until(async () => (await sql(last, `SELECT 1 FROM ${keys}`)).length === 0);
   }
 });
 
 test("a client goes on after the tables or the whole database were dropped", async (t) => {
-  const transactions = open(t, { plain2, m });
+  const transactions = open(t, { m, plain2 });
   await transactions.run(insertInto("plain2", "m"));
   await sql(plain2, "DROP SCHEMA quorate_tx CASCADE");
   await transactions.run(insertInto("plain2", "m"));
@@ -239,29 +281,30 @@ test("a held lock and an early abort are reported with their participant", async
     },
     { timeoutMs: 60_000 },
   );
-  for (const decidedBy of ["a", "m"]) {
+  for (const [last, participants] of Object.entries({ a: { m, a }, m: { a, m } })) {
     const work = async (tx: DistributedTransaction): Promise<void> => {
       await insertInto("a", "m")(tx);
-      await transactions.outcome(`${tx.id}.${decidedBy}`);
+      await transactions.outcome(`${tx.id}.${last}`);
     };
     await assert.rejects(
-      transactions.run(work, { decidedBy }),
-      new RegExp(`nothing was committed: ${decidedBy}: .*has aborted it`),
+      open(t, participants).run(work),
+      new RegExp(`nothing was committed: ${last}: .*has aborted it`),
     );
   }
   assert.deepEqual(await counts(a, m), [1, 1]);
 });
 
 test("recovery finds the old marker rows of all deciding databases", async (t) => {
-  const transactions = open(t, addresses);
   const participants = new Directory(candidatesOf(addresses)).connect(1, true);
   t.after(() => participants.close());
-  for (const [decidedBy, follower] of [
+  for (const [last, follower] of [
     ["a", "m"],
     ["b", "m"],
     ["m", "b"],
   ] as const) {
-    const { tx } = await transactions.commit(insertInto(decidedBy, follower), { decidedBy });
+    const { tx } = await open(t, { [follower]: addresses[follower], [last]: addresses[last] }).commit(
+      insertInto(last, follower),
+    );
     const database = (await participants.get(follower))!;
     assert.ok((await database.markers(-60_000)).includes(tx));
   }
@@ -270,15 +313,16 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
 test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
   assert.throws(() => new Transactions({ participants: {} }), /participants must include a database/);
   assert.throws(() => new Transactions({ participants: { a: undefined } }), /a: its address must begin with/);
-  const transactions = open(t, { plain, plain2, m });
+  const transactions = open(t, { plain2, m, plain }, { logger: collecting([]) });
   const work = insertInto("plain", "plain2", "m");
   const { message } = await transactions.run(work).then(
     () => assert.fail(),
     (error: Error) => error,
   );
   const [, statement] =
-    /^nothing was committed: plain2: prepared transactions are off.* run (ALTER .*;) there and restart/.exec(message) ??
-    assert.fail(message);
+    /^nothing was committed: plain2: prepared transactions are off.* list it last .* run (ALTER .*;) there and restart/.exec(
+      message,
+    ) ?? assert.fail(message);
   assert.deepEqual(await counts(plain, plain2, m), [0, 0, 0]);
   await sql(plain2, statement!);
   await server.stop();

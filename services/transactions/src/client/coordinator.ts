@@ -2,9 +2,9 @@
  * What all runs of one `Transactions` object share: the participants, the idempotency keys, and this process's part in
  * recovery. The coordinator keeps no decisions, because one of the databases stores each of them.
  *
- * A branch's name includes the deciding database, and MariaDB needs that name before the first query. So the deciding
- * database is chosen before the first branch begins. If the choice turns out to be wrong, a run with `retry` tries
- * another database.
+ * A run's databases nest in the order of `participants`. The last is the innermost, so it commits first, and its commit is
+ * the decision. That is known before the first branch begins, which matters because a branch's name includes the deciding
+ * database, and MariaDB needs that name before the first query.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -22,33 +22,21 @@ import { LostCommit } from "./aborted.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
-import { type AttemptOptions, newTxId, type Transaction } from "./transaction.ts";
+import { type Naming, newTxId, type Transaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
-/**
- * A short wait with two uses. The first transactions wait this long for all databases to be checked. `close` waits this
- * long for recovery to poll each database once.
- */
-const START_MS = 1000;
+/** How long `close` waits for recovery to poll each database once. */
+const FIRST_POLL_MS = 1000;
 const POLLED_MS = 10;
-/**
- * A transaction's name contains an id of the database that decides it. This placeholder is used while that database has
- * not passed its initial check. A transaction with such a name cannot commit.
- */
-const UNKNOWN = "000000000";
-
-/** The settings of one attempt. */
+/** The settings that all attempts of a run share. */
 export interface Plan {
   /** The idempotency key; "" without one. */
   readonly key: string;
-  readonly decidedBy: string | undefined;
   /** The deadline for all attempts at the transaction together, by `performance.now`. */
   readonly deadlineMs: number;
   readonly stop: Stop;
 }
-
-type Begun = Pick<AttemptOptions, "name">;
 
 export class Coordinator {
   readonly participants: Connections;
@@ -63,14 +51,13 @@ export class Coordinator {
   private readonly ticker: NodeJS.Timeout;
   private recovered = 0;
   private isClosed = false;
-  private started: Promise<unknown> | undefined;
 
   constructor(own: readonly Candidate[], connections: number, logger: Log) {
     const directory = new Directory(own, logger);
     this.directory = directory;
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
-    this.keys = new KeyTable(this.participants, directory.databases[0]?.name ?? "");
+    this.keys = new KeyTable(this.participants, directory.databases.at(-1)!.name);
     this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
       timers: backgroundTimers,
@@ -110,28 +97,19 @@ export class Coordinator {
     }
   }
 
-  /** Starts an attempt, and returns the function that names its transaction. */
-  begin(plan: Plan): Begun | Promise<Begun> {
-    const { deadlineMs, decidedBy, stop } = plan;
-    const { directory } = this;
-    const names = decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
-    if (decidedBy !== undefined && !directory.databases.some(({ name }) => name === decidedBy)) {
-      throw new TypeError(`${decidedBy} cannot decide: decidedBy must name a database in participants`);
-    }
-    if (names.every((name) => directory.known(name) !== undefined)) return this.begun(plan);
-    const checked = waitFor(this.checkSome(names), { signal: stop.signal }, "no answer");
-    return within(deadlineMs, checked).then(() => this.begun(plan));
-  }
-
-  private begun({ deadlineMs, decidedBy, key }: Plan): Begun {
-    const { directory } = this;
-    const dueMs = Date.now() + deadlineMs - performance.now();
-    return {
-      name: (used) => {
-        const decider = decidedBy ?? this.chooseDecider(key === "" ? used : [...used, this.keys.name]);
-        return { id: newTxId(directory.known(decider)?.ledger ?? UNKNOWN, dueMs), decider };
-      },
-    };
+  /**
+   * Names a new attempt. The name contains an id of the deciding database, so that database must have been checked.
+   * @param used - The databases in which the run opens a transaction, in the order of `participants`.
+   * @throws ParticipantError, or TimeLimit
+   */
+  name(used: readonly string[], plan: Plan): Naming | Promise<Naming> {
+    const { key, deadlineMs, stop } = plan;
+    // An idempotency key is a write to the last of all databases. That one also decides for a run that uses only services.
+    const decider = (key === "" ? used.at(-1) : undefined) ?? this.keys.name;
+    const known = this.directory.known(decider);
+    if (known !== undefined) return { id: newTxId(known.ledger, Date.now() + deadlineMs - performance.now()), decider };
+    const checked = waitFor(this.directory.check(decider), { signal: stop.signal }, "no answer");
+    return within(deadlineMs, checked).then(() => this.name(used, plan));
   }
 
   /** Runs after the application's work, while the branches still accept queries. */
@@ -189,39 +167,9 @@ export class Coordinator {
   async close(deadlineMs: number): Promise<void> {
     clearInterval(this.ticker);
     // Wait briefly for recovery's first polls, so that even a short-lived program recovers in-doubt branches.
-    const endMs = Math.min(deadlineMs, performance.now() + START_MS);
+    const endMs = Math.min(deadlineMs, performance.now() + FIRST_POLL_MS);
     while (!this.recovery.hasPolled && performance.now() < endMs) await pause(POLLED_MS);
     this.isClosed = true;
     await Promise.all([this.participants.close(), this.forRecovery.close(), this.directory.close()]);
-  }
-
-  /**
-   * Waits until at least one of the databases has passed its initial check. Right after the client has started, it also
-   * waits briefly for the checks of all the others.
-   * @throws the first database's error if all checks fail
-   */
-  private async checkSome(names: readonly string[]): Promise<void> {
-    const checks = names.map((name) => this.directory.check(name));
-    const all = Promise.allSettled(checks);
-    await (this.started ??= within(performance.now() + START_MS, all).catch(() => {}));
-    await Promise.any(checks).catch(() => checks[0]);
-  }
-
-  /**
-   * Chooses the database that stores the commit decision. That database is the only one that need not prepare, so we
-   * prefer, in this order:
-   * - a database that the run uses, because it has a branch anyway;
-   * - a database that has prepared transactions turned off, because it cannot take part in any other way;
-   * - PostgreSQL, because it cannot prepare a transaction that has used `NOTIFY`;
-   * - on a tie, the first one in `participants`.
-   */
-  private chooseDecider(used: readonly string[]): string {
-    const { directory } = this;
-    const rank = ({ name, type }: Candidate): number => {
-      const known = directory.known(name);
-      if (known === undefined) return 6;
-      return (!known.canPrepare ? 0 : type === "postgres" ? 1 : 2) + (used.includes(name) ? 0 : 3);
-    };
-    return directory.databases.reduce((best, each) => (rank(each) < rank(best) ? each : best)).name;
   }
 }

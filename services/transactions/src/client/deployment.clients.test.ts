@@ -49,7 +49,7 @@ async function prepare(t: TestContext, decider: "a" | "m") {
   }
   const refuse = () => assert.fail("a database decides");
   const commit = new Commit(
-    { id, hasKey: false, decidedBy: decider, deadlineMs: performance.now() + HOUR_MS, branches },
+    { id, hasKey: false, decidedBy: decider, databases: [], deadlineMs: performance.now() + HOUR_MS, branches },
     { timers: systemTimers, participants, begin: refuse, ledgerOf: refuse },
   );
   // The prepares last until the deciding branch has taken its claim, as those of a slow client do.
@@ -81,7 +81,7 @@ test("a role that may not create tables is told the command, and works once that
   const transactions = open(t, { participants: { a: asApp("a"), m: asApp("m") } });
   for (const name of ["a", "m"] as const) {
     await assert.rejects(
-      transactions.run(insertInto(name), { decidedBy: name }),
+      transactions.run(insertInto(name), { using: [name] }),
       /quorate schema transactions .*--grant/,
     );
     const admin = { url: withPassword(admins[name], password) };
@@ -100,10 +100,11 @@ test("a role that may not create tables is told the command, and works once that
 test("Quorate's own connections ask a function for the password", async (t) => {
   let token = "expired";
   const secret = () => (token === "" ? Promise.reject(new Error("no token")) : Promise.resolve(token));
-  const participants = { a: { url: urlOf("postgres", "a"), secret }, m: { url: urlOf("mariadb", "m"), secret } };
-  const transactions = new Transactions({ participants });
-  t.after(() => transactions.close());
-  const calls = ["a", "m"].map((decidedBy) => () => transactions.run(async () => {}, { decidedBy }));
+  const calls = Object.entries({ a: urlOf("postgres", "a"), m: urlOf("mariadb", "m") }).map(([name, url]) => {
+    const transactions = new Transactions({ participants: { [name]: { url, secret } } });
+    t.after(() => transactions.close());
+    return () => transactions.run(async () => {});
+  });
   for (const call of calls) await assert.rejects(call(), /password/);
   token = "";
   for (const call of calls) await assert.rejects(call(), /[am]: its secret function has failed: no token/);

@@ -34,7 +34,7 @@ export async function joinRun<T>(tx: Transaction, { work, orms }: Job<T>, option
 }
 
 function obstacleTo(tx: Transaction, orms: Job<unknown>["orms"], options: TransactionRunOptions): string | undefined {
-  const { key = "", decidedBy, isolation } = options;
+  const { key = "", isolation } = options;
   if (tx.isClosed) return "the run around this one has ended: await the inner run";
   const joins = "this run joins the one around it, so";
   if (key !== "") return `${joins} only the outer run can have a key`;
@@ -48,9 +48,6 @@ function obstacleTo(tx: Transaction, orms: Job<unknown>["orms"], options: Transa
   }
   if (isolation !== undefined && tx.limits.level === undefined) {
     return `${joins} the outer run needs isolation: "serializable" too`;
-  }
-  if (decidedBy !== undefined && decidedBy !== tx.decider) {
-    return `${joins} the outer run needs decidedBy: "${decidedBy}" too`;
   }
   return undefined;
 }

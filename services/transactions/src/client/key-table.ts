@@ -1,5 +1,5 @@
 /**
- * Idempotency keys. A transaction inserts its key into a table of one database, like a row of the
+ * Idempotency keys. A transaction inserts its key into a table of the last database, like a row of the
  * application, so the primary key lets only one of them commit. Keys are removed after a day.
  */
 

@@ -10,7 +10,7 @@ import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import type { OptionsOf } from "../enlist/orm.ts";
-import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
@@ -48,14 +48,10 @@ export interface TransactionRunOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Idempotency key: of all runs with the same key within a day, at most one commits. The first
+   * Idempotency key: of all runs with the same key within a day, at most one commits. The last
    * database in `participants` stores the keys.
    */
   readonly key?: string | undefined;
-  /**
-   * The database that stores the commit decision, and so needs no prepared transactions. Default: a suitable database.
-   */
-  readonly decidedBy?: string | undefined;
   /**
    * Runs with `serializable` are serializable across databases, phantoms included. They take turns in each PostgreSQL
    * database, and lock all that they read in MariaDB and MySQL. Default: each database isolates only its own branch.
@@ -106,19 +102,18 @@ const RUN_OPTIONS: OptionNames<TransactionRunOptions & OrmOptions> = {
   timeoutMs: true,
   signal: true,
   key: true,
-  decidedBy: true,
   isolation: true,
 };
 
 /** @internal */
 export class Run<T> {
   private readonly job: Job<T>;
+  /** The names of the databases in which the run opens a transaction, with the outermost first. */
+  private readonly databases: readonly string[];
   private readonly context: RunContext;
   private readonly contender: Contender;
   private readonly level: BranchLimits["level"];
-  private plan: Plan;
-  /** The error that made us choose another database to store this transaction's commit decision. */
-  private obstacle: unknown;
+  private readonly plan: Plan;
   /** The `afterCommit` hooks of the attempt that has committed. */
   private hooks: readonly (() => unknown)[] = [];
   private attempts = 0;
@@ -126,12 +121,13 @@ export class Run<T> {
 
   /** @param options - Checked options. */
   constructor(job: Job<T>, options: TransactionRunOptions, stop: Stop, context: RunContext) {
-    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
+    const { timeoutMs = TIMEOUT_MS, key = "", isolation } = options;
     this.job = job;
+    this.databases = job.orms.map(({ name }) => name);
     this.level = isolation && "SERIALIZABLE";
     this.context = context;
     this.contender = new Contender(context.contention);
-    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, stop };
+    this.plan = { key, deadlineMs: performance.now() + timeoutMs, stop };
   }
 
   /**
@@ -208,7 +204,7 @@ export class Run<T> {
         // is down also hands out connections that fail at once.
         const wasDead = progress.tx?.enlistments.some(({ isBeginning }) => isBeginning);
         const pauseMs = wasDead ? this.attempts / 2 : 10 * 2 ** backoffs++;
-        const waitMs = error === this.obstacle ? 0 : Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
+        const waitMs = Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
         if (!mayRetry || progress.tx?.isLast || performance.now() + waitMs >= deadlineMs)
           throw this.finalError(error, progress);
         this.context.counts.retries++;
@@ -231,9 +227,8 @@ export class Run<T> {
     const { contender, level, plan } = this;
     const { deadlineMs, stop } = plan;
     const { coordinator } = this.context;
-    const starting = coordinator.begin(plan);
-    const { name } =
-      starting instanceof Promise ? await waitFor(starting, { signal: stop.signal }, "no answer") : starting;
+    const starting = coordinator.name(this.databases, plan);
+    const { id, decider } = starting instanceof Promise ? await starting : starting;
     const { participants } = coordinator;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may retry.
@@ -247,7 +242,7 @@ export class Run<T> {
       const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
       this.log("error", { tx: tx.id, err }, text);
     };
-    const options = { name, participants, limits, contender, interrupt, onHookError };
+    const options = { id, decider, participants, limits, contender, interrupt, onHookError };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
@@ -314,7 +309,7 @@ export class Run<T> {
     const { key, deadlineMs } = this.plan;
     const ledgers = coordinator.ledgersOf(tx);
     return new Commit(
-      { id: tx.id, decidedBy: tx.decider, hasKey: key !== "", deadlineMs, branches },
+      { id: tx.id, decidedBy: tx.decider, databases: this.databases, hasKey: key !== "", deadlineMs, branches },
       {
         timers,
         participants: coordinator.participants,
@@ -324,9 +319,8 @@ export class Run<T> {
     );
   }
 
-  /** Whether another attempt may succeed. It may need another database to store the decision. */
+  /** Whether another attempt may succeed. */
   private mayRetry(error: unknown, progress: Progress): boolean {
-    const { plan } = this;
     const { tx } = progress;
     // The signal of a nested run has aborted. Its reason may look like a lost connection, but is no cause to retry.
     if (hasCode(error, "cancelled")) return false;
@@ -335,28 +329,16 @@ export class Run<T> {
     if (tx === undefined) return isPassing;
     // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
     if (error !== tx.thrown && wasRefused(error)) return ++this.refusals === 1;
-    if (plan.decidedBy === undefined && error instanceof CannotPrepare) {
-      this.plan = { ...plan, decidedBy: error.participant };
-      this.obstacle = error;
-      return true;
-    }
     const wasReplaced = this.context.coordinator.forgetAfter(error, failedAt(error, progress));
     return isPassing || wasReplaced || tx.failedAt !== undefined;
   }
 
   private finalError(error: unknown, progress: Progress): unknown {
-    const [{ obstacle }, { tx }] = [this, progress];
-    // A database that cannot prepare can take part only by storing the commit decision, and now a second such database
-    // has turned up. Report the first error, because our first choice of deciding database was the better one.
-    if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
-      return explained(obstacle, obstacle.participant, []);
-    }
+    const { tx } = progress;
     if (hasCode(error, "cancelled")) return error;
     if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
-    // A TypeError before the work reports an option that does not fit the participants.
-    const isCallers = error === tx?.thrown || (tx === undefined && error instanceof TypeError);
     const participant = failedAt(error, progress);
-    const reported = isCallers ? error : ownFailure(error, participant);
+    const reported = error === tx?.thrown ? error : ownFailure(error, participant);
     return explained(
       reported,
       participant,
@@ -378,14 +360,13 @@ function inPhase<T>(phase: "prepare" | "commit", tx: Transaction, step: () => Pr
 export function checkRun(work: unknown, options: TransactionRunOptions): void {
   if (typeof work !== "function") throw new TypeError(`run needs a function, but got ${shownValue(work)}`);
   checkCall(options, RUN_OPTIONS);
-  const { timeoutMs = TIMEOUT_MS, key = "", decidedBy = "", isolation } = options;
+  const { timeoutMs = TIMEOUT_MS, key = "", isolation } = options;
   if (timeoutMs > MAX_TIMEOUT_MS) {
     throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`);
   }
   // An empty key would count as none, and a repeated run would then commit twice.
   if (typeof key !== "string" || options.key === "") throw new TypeError("key must be a non-empty string");
   if (typeof (options.retry ?? false) !== "boolean") throw new TypeError("retry must be true or false");
-  if (typeof decidedBy !== "string") throw new TypeError("decidedBy must be the name of a database");
   if (![undefined, "serializable"].includes(isolation)) {
     throw new RangeError(`isolation is ${shownValue(isolation)}, but must be "serializable" or left out`);
   }

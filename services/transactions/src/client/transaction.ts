@@ -68,7 +68,8 @@ export interface HttpWork {
   add(work: unknown): Promise<void>;
 }
 
-interface Naming {
+/** @internal */
+export interface Naming {
   readonly id: TxId;
   /** The database that stores the commit decision. */
   readonly decider: string;
@@ -97,9 +98,7 @@ export interface Job<T> {
 }
 
 /** @internal */
-export interface AttemptOptions {
-  /** Chooses the transaction's name and its deciding database. It is called once, with the databases that the run uses. */
-  readonly name: (databases: readonly string[]) => Naming;
+export interface AttemptOptions extends Naming {
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly contender: Contender;
@@ -120,6 +119,9 @@ const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 
 /** @internal */
 export class Transaction<T = unknown> {
+  readonly id: TxId;
+  /** The database that stores the commit decision if there are several participants. */
+  readonly decider: string;
   readonly job: Job<T>;
   readonly limits: BranchLimits;
   readonly waits: Waits;
@@ -155,25 +157,17 @@ export class Transaction<T = unknown> {
   /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
   private joinedFailure: { readonly cause: unknown } | undefined;
   private readonly options: AttemptOptions;
-  private naming: Naming | undefined;
   private hasThrown = false;
   private onAllVotes: (() => void) | undefined;
 
   constructor(job: Job<T>, options: AttemptOptions) {
     this.options = options;
+    this.id = options.id;
+    this.decider = options.decider;
     this.job = job;
     this.limits = options.limits;
     this.interrupt = options.interrupt;
     this.waits = new Waits(options.contender, job.mayRepeat && job.orms.length > 1, options.interrupt);
-  }
-
-  get id(): TxId {
-    return this.named.id;
-  }
-
-  /** The database that stores the commit decision if there are several participants. */
-  get decider(): string {
-    return this.named.decider;
   }
 
   /** Whether the run and this attempt's function have ended. Timers that inherit its async context may then use the pools. */
@@ -310,10 +304,6 @@ export class Transaction<T = unknown> {
       each.begin(nameAt(name, this.id, this.decider), this.limits),
     );
     return this.noted(name, begun);
-  }
-
-  private get named(): Naming {
-    return (this.naming ??= this.options.name(this.job.orms.map(({ name }) => name)));
   }
 
   /** Opens each ORM's transaction within the one before, so that the function runs in the async contexts of them all. */

@@ -45,8 +45,10 @@ type Work<Participants, Names extends keyof Participants, T> = (
 
 export interface TransactionsOptions<Participants extends Addresses = Addresses> {
   /**
-   * The databases and services by name. A database is `{ url, orm }`, and a service is a URL. A run takes its connections
-   * in this order.
+   * The databases and services by name. A database is `{ url, orm }`, and a service is a URL.
+   *
+   * The order of the databases matters: their transactions nest in it. The last is the innermost, so it commits first, and
+   * stores the decision. The others need prepared transactions.
    */
   readonly participants: Participants;
   /**

@@ -7,11 +7,6 @@ import { answerOf, hasCause, type Participant, shutDown } from "./participant.ts
 
 export interface Checked {
   readonly identity: string;
-  /**
-   * False for a database without prepared transactions. It can then take part only as the database that stores the
-   * commit decision.
-   */
-  readonly canPrepare: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -23,16 +18,20 @@ const ATTEMPTS = 10;
 
 /**
  * Checks a participant and creates its tables.
+ * @param mayPrepare - Whether another database is listed after this one.
  * @param signal - Ends the check, and closes its connection.
  * @throws ParticipantError
  */
-export async function checkParticipant(candidate: Candidate, signal?: AbortSignal): Promise<Checked> {
+export async function checkParticipant(
+  candidate: Candidate,
+  mayPrepare: boolean = false,
+  signal?: AbortSignal,
+): Promise<Checked> {
   const participant: Participant = await openParticipant(candidate, 1);
   const check = async (attempt: number): Promise<Checked> => {
     try {
       const identity = await participant.check();
-      const canPrepare = (await participant.canPrepare?.()) ?? true;
-      return { identity, canPrepare, warnings: (await participant.warnings?.()) ?? [] };
+      return { identity, warnings: (await participant.warnings?.(mayPrepare)) ?? [] };
     } catch (error) {
       if (attempt === ATTEMPTS || !hasCause(error, ...CREATED)) throw error;
       return check(attempt + 1);

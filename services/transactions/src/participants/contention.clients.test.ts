@@ -54,6 +54,13 @@ function barrier(count: number): () => Promise<void> {
   };
 }
 
+/** Returns the addresses in an order in which the database `last` decides. */
+function withLast(last: string): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(addresses).toSorted(([one], [other]) => +(one === last) - +(other === last)),
+  );
+}
+
 /** Opens a new client. Clients share no state, so they behave like separate processes. */
 function openClient(t: TestContext, options: Options = {}): PooledClient {
   const { participants = addresses, ...others } = options;
@@ -129,15 +136,14 @@ test("a prepared branch commits while transactions that wait for it fill PgBounc
   const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
   const client = openClient(t, { participants: { ...addresses, a } });
   t.after(() => bouncer.remove());
-  const options = { ...PATIENT, decidedBy: "m" };
   const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
-  await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
+  await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, PATIENT)));
   assert.deepEqual(await amounts("a", "m"), [15, 15]);
 });
 
 for (const reader of ["a", "m"]) {
   test(`a branch in ${reader} that writes nothing takes no part in the commit`, async (t) => {
-    const client = openClient(t);
+    const client = openClient(t, { participants: withLast("b") });
     const others = NAMES.filter((name) => name !== reader);
     const before = await markerRows(reader);
     for (const accessMode of ["read only", "read write"] as const) {
@@ -148,8 +154,7 @@ for (const reader of ["a", "m"]) {
           else if (reader === "a") await query(tx, reader, `${ADD} AND amount < 0`);
           await adding(...writers)(tx);
         };
-        const decider = { decidedBy: "b" };
-        await client.run(work, { ...decider, with: { [reader]: { accessMode } } });
+        await client.run(work, { with: { [reader]: { accessMode } } });
       }
     }
     assert.equal(await markerRows(reader), before);
@@ -157,10 +162,10 @@ for (const reader of ["a", "m"]) {
   });
 
   test(`${reader} decides although its branch is READ ONLY, which refuses writes`, async (t) => {
-    const client = openClient(t, { connections: 1 });
+    const client = openClient(t, { connections: 1, participants: withLast(reader) });
     const others = NAMES.filter((name) => name !== reader);
     const options = { with: { [reader]: { accessMode: "read only" } } } as const;
-    await client.run(adding(...others), { ...options, decidedBy: reader });
+    await client.run(adding(...others), options);
     await assert.rejects(client.run(adding(...NAMES), options), /read.only/i);
     await client.run(adding(reader));
     assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
@@ -213,6 +218,7 @@ test(
       openClient(t, { participants: { ...addresses, a } }),
       new pg.Pool({ connectionString: a }),
     ];
+    const lastClient = openClient(t, { participants: { m: addresses.m, a } });
     t.after(() => other.end().then(() => bouncer.remove()));
     const settings = async () => (await other.query("SHOW ALL")).rows;
     // The check of our tables loads this module, which adds its settings to the list.
@@ -220,7 +226,7 @@ test(
     const before = await settings();
     const work = (tx: DistributedTransaction) =>
       query(tx, "a", "SET LOCAL work_mem = 77").then(() => adding("a", "m")(tx));
-    for (const decidedBy of ["a", "m"]) await client.run(work, { decidedBy, isolation: "serializable" });
+    for (const each of [client, lastClient]) await each.run(work, { isolation: "serializable" });
     assert.deepEqual(await settings(), before);
     await assert.rejects(
       client.run((tx) => query(tx, "a", `${ADD}; SELECT pg_sleep(1000)`), { timeoutMs: 500 }),
@@ -239,7 +245,7 @@ test("a slow deciding commit holds its claim", async (t) => {
     CREATE CONSTRAINT TRIGGER linger AFTER UPDATE ON items INITIALLY DEFERRED FOR EACH ROW EXECUTE PROCEDURE linger()`,
   );
   t.after(() => outside("b", "DROP FUNCTION linger CASCADE"));
-  const running = openClient(t).run(adding("a", "b"), { ...PATIENT, decidedBy: "b" });
+  const running = openClient(t, { participants: withLast("b") }).run(adding("a", "b"), PATIENT);
   const lingering = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
   await until(async () => (await outside("b", lingering)).length > 0);
   const claims = await outside("b", "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock'");
@@ -254,7 +260,7 @@ test("a write within a SELECT is prepared", async (t) => {
   await outside("m", `CREATE FUNCTION adds() RETURNS int DETERMINISTIC BEGIN ${ADD}; RETURN 1; END`);
   const before = [await markerRows("a"), await markerRows("m")];
   const work = (tx: DistributedTransaction) => Promise.all(["a", "m"].map((name) => query(tx, name, "SELECT adds()")));
-  await openClient(t).run(work, { decidedBy: "b" });
+  await openClient(t, { participants: withLast("b") }).run(work);
   assert.deepEqual([(await markerRows("a")) - 1, (await markerRows("m")) - 1], before);
 });
 
@@ -305,6 +311,6 @@ test("more callers than PostgreSQL has prepared slots all commit", BOUNDED, asyn
   const insert = (tx: DistributedTransaction) =>
     Promise.all(["a", "m"].map((name) => query(tx, name, `INSERT INTO items VALUES (${++id}, 0)`)));
   const client = openClient(t);
-  await Promise.all(Array.from({ length: 20 }, () => client.run(insert, { ...PATIENT, decidedBy: "m" })));
+  await Promise.all(Array.from({ length: 20 }, () => client.run(insert, PATIENT)));
   assert.equal((await outside("a", "SELECT id FROM items")).length, 21);
 });

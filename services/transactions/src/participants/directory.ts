@@ -6,7 +6,7 @@ import { setMaxListeners } from "node:events";
 import { closed } from "@quorate/calls";
 import { LEDGER_LENGTH, PARTICIPANT_NAME } from "@quorate/commit/ledger";
 import { checkOptionNames, messageOf } from "@quorate/kernel";
-import { consoleLog, type Log } from "@quorate/net/log";
+import { type Log } from "@quorate/net/log";
 
 import type { Orm } from "../enlist/orm.ts";
 import { type Checked, checkParticipant } from "./check.ts";
@@ -87,10 +87,11 @@ export class Directory {
   private readonly openable: Map<string, Openable>;
   private readonly checked = new Map<string, Known>();
   private readonly checks = new Map<string, Promise<Known>>();
-  private readonly logger: Log;
+  private readonly logger: Log | undefined;
   private readonly closing = new AbortController();
 
-  constructor(candidates: readonly Candidate[], logger: Log = consoleLog) {
+  /** @param logger - Receives the warnings about each participant's settings. */
+  constructor(candidates: readonly Candidate[], logger?: Log) {
     this.logger = logger;
     // Each running check listens to the signal, and Node would warn of a leak above ten.
     setMaxListeners(0, this.closing.signal);
@@ -159,9 +160,9 @@ export class Directory {
   private async checkNow(candidate: Candidate): Promise<Known> {
     const { name } = candidate;
     try {
-      const checked = await checkParticipant(candidate, this.closing.signal);
+      const checked = await checkParticipant(candidate, candidate !== this.databases.at(-1), this.closing.signal);
       const known = { ...checked, ledger: ledgerOf(checked.identity) };
-      for (const warning of checked.warnings) this.logger.warn({ participant: name }, `${name}: ${warning}`);
+      for (const warning of checked.warnings) this.logger?.warn({ participant: name }, `${name}: ${warning}`);
       this.openable.set(name, { ...candidate, identity: checked.identity });
       this.checked.set(name, known);
       return known;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { mariaDbWarnings } from "./durability.ts";
 
 function remedies(variables: Readonly<Record<string, string>>): readonly string[] {
-  return mariaDbWarnings(new Map(Object.entries(variables))).map((text) => text.split(": ")[1]!);
+  return mariaDbWarnings(new Map(Object.entries(variables)), false).map((text) => text.split(": ")[1]!);
 }
 
 test("variables that are absent or without effect cause no warning", () => {
@@ -19,4 +19,10 @@ test("a warning names the variable as the server does", () => {
     const variables = { [`${prefix}_enabled`]: "ON", [`${prefix}_wait_point`]: "AFTER_COMMIT" };
     assert.deepEqual(remedies(variables), [`set ${prefix}_wait_point=AFTER_SYNC`]);
   }
+});
+
+test("a binary log causes a warning only in a database that has to prepare", () => {
+  const warningsWith = (log: string, mayPrepare: boolean) => mariaDbWarnings(new Map([["log_bin", log]]), mayPrepare);
+  assert.deepEqual([warningsWith("ON", false), warningsWith("OFF", true)], [[], []]);
+  assert.match(warningsWith("ON", true).join(), /change feed.*dump.*list it last/);
 });

@@ -1,4 +1,4 @@
-/** Settings with which a database may lose branches in a crash or fail-over. */
+/** Settings with which a database may lose branches in a crash or fail-over, or mislead those who read its binary log. */
 
 /**
  * Reads the MariaDB and MySQL variables that {@link mariaDbWarnings} checks. A server lists only the variables that it
@@ -7,8 +7,18 @@
 export const MARIADB_VARIABLES = `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'rpl_semi_sync%'
   OR Variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog')`;
 
-/** Returns a warning, with a remedy, for each variable that has an unsafe value. */
-export function mariaDbWarnings(variables: ReadonlyMap<string, string>): readonly string[] {
+/**
+ * The binary log gets an XA branch's rows at its prepare, and its outcome later. Most change feeds ignore that outcome, and a
+ * dump that begins in between has the rows neither in itself nor in the log after it.
+ */
+const LOGS_PREPARED =
+  'it has a binary log and is not the last database, so it prepares its branches: a change feed may then deliver rows that never commit, and a restore from a dump and the log may lose rows; list it last in participants, or see "Dumps and change feeds" in the guide to transactions';
+
+/**
+ * Returns a warning, with a remedy, for each variable that has an unsafe value.
+ * @param mayPrepare - Whether another database is listed after this one.
+ */
+export function mariaDbWarnings(variables: ReadonlyMap<string, string>, mayPrepare: boolean): readonly string[] {
   const warnings: string[] = [];
   const expect = (name: string, event: "crash" | "fail-over", ...safe: readonly string[]): void => {
     const value = variables.get(name);
@@ -18,6 +28,7 @@ export function mariaDbWarnings(variables: ReadonlyMap<string, string>): readonl
   // The value 3 is safe too: with it, MariaDB syncs at least as often as with 1.
   expect("innodb_flush_log_at_trx_commit", "crash", "1", "3");
   if (variables.get("log_bin") === "ON") expect("sync_binlog", "crash", "1");
+  if (variables.get("log_bin") === "ON" && mayPrepare) warnings.push(LOGS_PREPARED);
   // MySQL uses one of these two prefixes, depending on which semi-sync plugin it has.
   for (const prefix of ["rpl_semi_sync_master", "rpl_semi_sync_source"]) {
     if (variables.get(`${prefix}_enabled`) !== "ON") continue;

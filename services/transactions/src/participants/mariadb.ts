@@ -193,9 +193,9 @@ export class MariaDbParticipant implements Participant, Database {
     for (const statement of statements) await this.rows(statement);
   }
 
-  async warnings(): Promise<readonly string[]> {
+  async warnings(mayPrepare: boolean): Promise<readonly string[]> {
     const rows = await this.rows<{ Variable_name: string; Value: string } & RowDataPacket>(MARIADB_VARIABLES);
-    return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])));
+    return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])), mayPrepare);
   }
 
   async inDoubt(): Promise<readonly TxId[]> {

@@ -25,10 +25,11 @@ export interface Participant extends Promised<Resource> {
    * @throws ParticipantError with the setting to change
    */
   check(): Promise<string>;
-  /** False while the settings of the server turn prepared transactions off. */
-  canPrepare?(): Promise<boolean>;
-  /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
-  warnings?(): Promise<readonly string[]>;
+  /**
+   * Settings that may lose or refuse work, each with its remedy.
+   * @param mayPrepare - Whether another database is listed after this one, so that its branches may have to prepare.
+   */
+  warnings?(mayPrepare: boolean): Promise<readonly string[]>;
   /** Waits for running calls, and closes the connections. */
   close(): Promise<void>;
   /** Closes the sockets of all connections at once. Running calls fail. */
@@ -77,16 +78,8 @@ export class ParticipantError extends QuorateError {
   }
 }
 
-/**
- * The error of a database that cannot prepare its branch. It could still take part as the database that stores the
- * commit decision.
- */
-export class CannotPrepare extends ParticipantError {}
-
 /** The error codes of PostgreSQL, MariaDB and MySQL for a missing table or schema. */
 export const NO_TABLE: readonly string[] = ["42P01", "3F000", "ER_NO_SUCH_TABLE", "ER_BAD_DB_ERROR"];
-
-export const ENABLE_PREPARED = "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /**
  * Default timeout for queries outside a branch. It is long because such a query may wait for a synchronous standby. The

@@ -6,7 +6,7 @@ import pg from "pg";
 
 import { type BlockedStatement, type BranchOptions, DatabaseBranch, type Vote } from "./database-branch.ts";
 import { isServerError } from "./link.ts";
-import { codeOf, destroyAfter, ENABLE_PREPARED, ParticipantError, QUERY_MS } from "./participant.ts";
+import { codeOf, destroyAfter, ParticipantError, QUERY_MS } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { endingIn } from "./postgres-endings.ts";
 import { AS_LOGIN, BLOCKED, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
@@ -29,6 +29,9 @@ const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLL
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
 /** The error of any statement in a transaction that has failed. */
 const IN_FAILED_TRANSACTION = "25P02";
+
+export const PREPARED_OFF =
+  "prepared transactions are off, so it can commit with other participants only as the last database: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {
@@ -191,11 +194,9 @@ function timeoutMsOf(shown: string): number {
  */
 export function obstacleToPrepare(error: unknown): string | undefined {
   const { code, routine = "", message } = Object(error);
-  if (code === "55000" && routine === "MarkAsPreparing") {
-    return `prepared transactions are off, and only the deciding database works without them: ${ENABLE_PREPARED}, or name this database in decidedBy`;
-  }
+  if (code === "55000" && routine === "MarkAsPreparing") return PREPARED_OFF;
   if (code !== "0A000" || !/Prepare/.test(routine)) return undefined;
-  return `${message}, which only the deciding database may do: name it in decidedBy, and move such work of other databases out of the transaction`;
+  return `${message}, which only the last database may do: list it last in participants, or move that work out of the run, for example into afterCommit`;
 }
 
 /**

@@ -93,14 +93,11 @@ test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an er
   assert.equal((await client.query("PREPARE TRANSACTION 'x'")).command, "ROLLBACK");
   await client.end();
 
-  const work = preparing.run(
-    async (tx) => {
-      await tx.http("alice").add(-1);
-      await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
-      await tx.orders.query("SELECT 1/0").catch(() => {});
-    },
-    { decidedBy: "last" },
-  );
+  const work = preparing.run(async (tx) => {
+    await tx.http("alice").add(-1);
+    await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
+    await tx.orders.query("SELECT 1/0").catch(() => {});
+  });
   await assert.rejects(work, /current transaction is aborted/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
 });
@@ -143,7 +140,7 @@ test("a prepared transaction that waits for a missing standby cannot be rolled b
       await tx.http("alice").add(-1);
       await tx.orders.query("INSERT INTO items VALUES ('lamp', 1)");
     },
-    { timeoutMs: 1000, decidedBy: "last" },
+    { timeoutMs: 1000 },
   );
   await assert.rejects(work, /time limit/);
   const [{ gid }] = (await query("SELECT gid FROM pg_prepared_xacts")).rows;

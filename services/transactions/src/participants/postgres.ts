@@ -1,6 +1,6 @@
 /**
- * PostgreSQL as a participant, through prepared transactions. If those are turned off, it can still be the deciding
- * database.
+ * PostgreSQL as a participant, through prepared transactions. If those are turned off, it can still be the last
+ * database, which decides.
  *
  * Each branch inserts a marker row into `quorate_tx.branches` as part of its own transaction. So the row is visible if and
  * only if the branch has committed, even if an administrator ended it. If the branch is its transaction's only one, the
@@ -23,7 +23,6 @@ import { Link } from "./link.ts";
 import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
-  CannotPrepare,
   codeOf,
   hasCause,
   NO_TABLE,
@@ -34,7 +33,14 @@ import {
   withPassword,
 } from "./participant.ts";
 import { usePgPassword } from "./passwords.ts";
-import { endOf, obstacleToPrepare, PostgresBranch, type PostgresSession, resultWithin } from "./postgres-branch.ts";
+import {
+  endOf,
+  obstacleToPrepare,
+  PostgresBranch,
+  type PostgresSession,
+  PREPARED_OFF,
+  resultWithin,
+} from "./postgres-branch.ts";
 import { AS_LOGIN, claimKey } from "./postgres-locks.ts";
 import { POSTGRES_SCHEMA, schemaError, TRANSACTION_TABLES } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
@@ -159,14 +165,14 @@ export class PostgresParticipant implements Participant, Database {
     await this.rows([`SELECT pg_advisory_xact_lock(${claimKey("schema")})`, ...statements].join("; "));
   }
 
-  async canPrepare(): Promise<boolean> {
-    const [row] = await this.rows<{ max_prepared_transactions: string }>("SHOW max_prepared_transactions");
-    return row?.max_prepared_transactions !== "0";
-  }
-
-  async warnings(): Promise<readonly string[]> {
-    const [row] = await this.rows<{ fsync: string }>("SHOW fsync");
-    return row?.fsync === "off" ? [lossWarning("fsync=off", "crash", "fsync=on")] : [];
+  async warnings(mayPrepare: boolean): Promise<readonly string[]> {
+    const [row] = await this.rows<{ fsync: string; slots: string }>(
+      "SELECT current_setting('fsync') AS fsync, current_setting('max_prepared_transactions') AS slots",
+    );
+    return [
+      ...(row?.fsync === "off" ? [lossWarning("fsync=off", "crash", "fsync=on")] : []),
+      ...(mayPrepare && row?.slots === "0" ? [PREPARED_OFF] : []),
+    ];
   }
 
   async inDoubt(): Promise<readonly TxId[]> {
@@ -351,7 +357,7 @@ export class PostgresParticipant implements Participant, Database {
   private explain(error: unknown): ParticipantError {
     if (error instanceof ParticipantError) return error;
     const obstacle = obstacleToPrepare(error);
-    if (obstacle !== undefined) return new CannotPrepare(this.name, obstacle, error);
+    if (obstacle !== undefined) return this.error(obstacle, error);
     const remedy = lacksPreparedSlot(error) ? NO_SLOT : REMEDIES[codeOf(error)];
     const reason = messageOf(error);
     return this.error(remedy === undefined ? reason : `${remedy} (${reason})`, error);

@@ -105,7 +105,10 @@ export class SimulatedClient {
       return Future.of(branch);
     };
     const branches = new Map(participants.map((name) => [name, begin(name)]));
-    const commit = new code.Commit({ ...plan, deadlineMs, branches }, { ...this.driver, begin, ledgerOf });
+    const commit = new code.Commit(
+      { ...plan, databases: participants, deadlineMs, branches },
+      { ...this.driver, begin, ledgerOf },
+    );
     try {
       yield* commit.prepare();
     } catch (error) {
