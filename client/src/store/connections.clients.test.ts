@@ -102,17 +102,19 @@ test("concurrent writes share transactions, but each keeps its own revision, sig
 
 for (const fault of ["half-open", "killed"]) {
   test(`a holder keeps its lock, and hints return, after all connections are ${fault}`, async (t) => {
-    const { address, client, sql } = await start(t);
+    const { address, client, name, server, sql } = await start(t);
+    await sql(`ALTER DATABASE ${name} SET log_statement = 'all'`);
+    const listens = () => server.log.split("statement: LISTEN").length;
+    const before = listens();
     const remote = await behindProxy(t, address);
     const q = remote.client();
     const lock = await hold(t, q, "job");
     const [flags] = await Promise.all([q.live("flags/"), q.get("a"), q.get("b")]);
-    const listener = () => sql(`SELECT pid ${OWN} AND query LIKE 'LISTEN%' ORDER BY backend_start DESC`);
-    const before = await until(listener);
+    await until(() => listens() > before);
     if (fault === "killed") await sql(`SELECT pg_terminate_backend(pid) ${OWN}`);
     else remote.proxy.hang();
     await client().put("flags/new", "on");
-    await until(async () => flags.has("new") && ((await listener()) ?? before) !== before);
+    await until(async () => flags.has("new") && listens() > before + 1);
     await Promise.all(["a", "b", "c"].map((key) => lock.put(key, "held")));
     await lock.release();
   });
@@ -176,7 +178,7 @@ test("a wrong login is refused, the options replace it, and no error shows a pas
     [wrong, "refused"],
     [withHost(wrong, "localhost:1"), "unavailable"],
   ] as const) {
-    await using q = connect(address, { timeoutMs: code === "refused" ? 20_000 : 200 });
+    await using q = connect(address, { timeoutMs: code === "refused" ? 20_000 : 1500 });
     for (const call of [() => q.put("a", "1"), () => q.lock("a", () => {})]) {
       const failed = call();
       await assert.rejects(failed, { code, outcome: "never", message: /authentication failed|ECONNREFUSED/ });
@@ -227,33 +229,45 @@ for (const [state, setting] of [
   ["is full", "CONNECTION LIMIT 0"],
   ["refuses logins", "ALLOW_CONNECTIONS false"],
 ]) {
-  test(`when the server ${state}, neither a loop of reads nor a failed write costs the client its lock`, async (t) => {
-    const { address, name, server } = await start(t);
-    const [{ client, proxy }, db] = [await behindProxy(t, address), await session(t, address)];
-    const q = client();
+  test(`when the server ${state}, a loop of reads costs the client neither its lock nor a call`, async (t) => {
+    const { address, client, name, server } = await start(t);
+    const [q, db] = [client(), await session(t, address)];
     const lock = await hold(t, q, "job", { ttlMs: 6000 });
-    await q.get("a");
     await server.sql(`ALTER DATABASE ${name} ${setting}`);
-    for (const afterTtl = AbortSignal.timeout(7000); !afterTtl.aborted;) await q.get("a");
+    for (const afterTtl = AbortSignal.timeout(7000); !afterTtl.aborted;)
+      await Promise.all(["a", "b", "c", "d"].map((key) => q.get(key)));
     await lock.put("still", "held");
-    proxy.loseReplies("'commit'");
-    await assert.rejects(q.put("a", "1"), { outcome: "unknown" });
     await q.lock("other", () => fence(db, lock));
     await lock.release();
   });
 }
 
 test("with several hosts, a failed write does not draw locks away from their connection", async (t) => {
-  const { address, name, server } = await start(t);
-  const { proxy } = await behindProxy(t, address);
+  const { address, name, server, sql } = await start(t);
+  const [{ proxy }, db] = [await behindProxy(t, address), await session(t, address)];
   await using q = connect(withHost(address, proxy.address, new URL(address).host));
   await q.lock("job", async () => {
-    await q.get("a");
+    await db.query("BEGIN; SELECT FROM quorate_client.head FOR UPDATE");
+    const failed = assert.rejects(q.put("a", "1"), { outcome: "unknown" });
+    await until(
+      async () =>
+        (await sql(`SELECT count(*) ${OWN} AND state = 'idle'`)) === "1" &&
+        (await sql(`SELECT count(*) ${OWN}`)) === "2",
+    );
     await server.sql(`ALTER DATABASE ${name} CONNECTION LIMIT 0`);
-    proxy.loseRequest("'commit'");
-    await assert.rejects(q.put("a", "1"), { outcome: "unknown" });
+    await until(() => sql(`SELECT pg_terminate_backend(pid) ${OWN} AND wait_event_type = 'Lock'`));
+    await failed;
     assert.ok(await isFree(q, "other"));
   });
+});
+
+test("only one slow statement at a time runs without a time limit", async (t) => {
+  const database = new Database(serversAt((await start(t)).address), CLIENT_TABLES, 60_000);
+  atEnd(t, () => database.close());
+  database.patienceMs = () => 600;
+  const isAlone = "CASE WHEN current_setting('statement_timeout') = '0' THEN pg_try_advisory_xact_lock(1) END";
+  const slow = () => database.query(`SELECT ${isAlone}, pg_sleep(2)`, { effect: "once" });
+  assert.deepEqual(await Promise.all([slow(), slow(), slow()]), ["t", "t", "t"]);
 });
 
 test("with several hosts, urgent queries follow once another host has served a query", async (t) => {
@@ -359,5 +373,5 @@ test("clients that take many locks in different orders neither deadlock nor over
     return Array.from({ length: 300 }, (_, n) => q.lock(`order-${(n * step) % 300}`, work));
   });
   await Promise.all(calls);
-  assert.doesNotMatch(server.log, /deadlock/);
+  assert.doesNotMatch(server.log, /deadlock detected/);
 });

@@ -57,6 +57,10 @@ export class PostgresStore implements Store {
     this.database.listen(SCHEMA, onHint);
   }
 
+  protectRenewals(patienceMs: () => number): void {
+    this.database.patienceMs = patienceMs;
+  }
+
   close(): void {
     this.database.close();
   }

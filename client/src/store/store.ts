@@ -136,6 +136,11 @@ export interface Store {
   call<Name extends Operation>(name: Name, request: RequestOf<Name>, options: StoreOptions): Promise<AnswerOf<Name>>;
   /** Begins to report hints. `onHint` is called without one whenever some may have been missed. */
   listen(onHint: (hint?: string) => void): void;
+  /**
+   * Keeps reads and writes from delaying the renewals, if they share a connection.
+   * @param patienceMs - Returns how long a renewal may have to wait, or Infinity if there is nothing to renew.
+   */
+  protectRenewals?(patienceMs: () => number): void;
   close(): void;
 }
 

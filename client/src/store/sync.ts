@@ -47,6 +47,8 @@ const MOST_CHANGES = 1000;
 const MOST_RENEWED = 5000;
 /** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
 const ATTEMPT_MS = { least: 1000, most: 20_000 };
+/** The share of a renewal's time that it may spend behind a slow read or write. */
+const PATIENCE = 0.75;
 
 export class Sync {
   private readonly store: Store;
@@ -54,6 +56,8 @@ export class Sync {
   private readonly timeoutMs: number;
   /** The leases and entries to renew, by their ids. */
   private readonly kept = new Map<string, Kept>();
+  /** How many of those have each TTL. */
+  private readonly ttls = new Map<number, number>();
   private readonly queues = new Map<Hex, OwnQueue>();
   /** The queue of each entry from its request until its release. A hint may arrive before the answer to the join. */
   private readonly names = new Map<string, Hex>();
@@ -74,6 +78,7 @@ export class Sync {
     this.store = store;
     this.watches = watches;
     this.timeoutMs = timeoutMs;
+    store.protectRenewals?.(() => this.patienceMs());
   }
 
   /** Works as `Service.enqueue` describes. */
@@ -113,10 +118,12 @@ export class Sync {
   keep(id: string, ttlMs: number, askedAt: number, onEnd?: () => void): Validity {
     const validity = new Validity(() => {
       this.kept.delete(id);
+      this.countTtl(ttlMs, -1);
       onEnd?.();
     });
     validity.renew(askedAt, ttlMs);
     this.kept.set(id, { ttlMs, validity });
+    this.countTtl(ttlMs, 1);
     this.due.heartbeat = Math.min(this.due.heartbeat, askedAt + ttlMs / RENEWALS);
     this.wake();
     return validity;
@@ -156,6 +163,12 @@ export class Sync {
     clearTimeout(this.timer);
   }
 
+  private countTtl(ttlMs: number, change: number): void {
+    const count = (this.ttls.get(ttlMs) ?? 0) + change;
+    if (count === 0) this.ttls.delete(ttlMs);
+    else this.ttls.set(ttlMs, count);
+  }
+
   private queueOf(name: Hex): OwnQueue {
     if (!this.queues.has(name)) this.queues.set(name, new OwnQueue(name));
     return this.queues.get(name)!;
@@ -163,7 +176,7 @@ export class Sync {
 
   private placeOf(name: Hex, { id, ttlMs }: NewEntry, token: number, askedAt: number): Place {
     const validity = this.keep(id, ttlMs, askedAt, () => place.lose());
-    // Hints need a connection of their own. A client that never waits for a lock, and holds each only briefly, does without it.
+    // Hints keep a connection open for good. A client that never waits for a lock, and holds each only briefly, does without them.
     const timer = this.wantsHints ? undefined : setTimeout(() => this.listen(), WATCH_AFTER_MS).unref();
     const release = async (): Promise<boolean> => {
       clearTimeout(timer);
@@ -234,7 +247,7 @@ export class Sync {
     const now = performance.now();
     const [isHeartbeat, sweeps] = [now >= due.heartbeat && this.unrenewed.length === 0, now >= due.sweep];
     if (isHeartbeat) {
-      due.heartbeat = now + Math.min(HEARTBEAT_MS, this.shortestTtlMs() / RENEWALS);
+      due.heartbeat = now + Math.min(HEARTBEAT_MS, this.shortestTtlMs / RENEWALS);
       for (const queue of this.queues.values()) queue.dueAt = 0;
       this.unrenewed = [...this.kept.keys()];
     }
@@ -257,9 +270,7 @@ export class Sync {
   }
 
   private async exchange(request: SyncRequest): Promise<void> {
-    // A request that hangs must leave time for another, on a new connection, before any lease is given up.
-    const shareMs = Math.min(this.timeoutMs, this.shortestTtlMs()) / RENEWALS;
-    const timeoutMs = Math.min(Math.max(shareMs, ATTEMPT_MS.least), ATTEMPT_MS.most);
+    const timeoutMs = this.attemptMs();
     let askedAt = 0;
     const options = { timeoutMs, isUrgent: true, isBackground: true, onSend: () => void (askedAt = performance.now()) };
     await this.store.call("sync", request, options).then(
@@ -319,9 +330,18 @@ export class Sync {
     if (queue.isNeeded) this.queues.set(queue.name, queue);
   }
 
-  private shortestTtlMs(): number {
-    let shortest = Infinity;
-    for (const { ttlMs } of this.kept.values()) shortest = Math.min(shortest, ttlMs);
-    return shortest;
+  /** Returns a request's timeout. One that hangs must leave time for another, on a new connection, before any lease is given up. */
+  private attemptMs(): number {
+    const shareMs = Math.min(this.timeoutMs, this.shortestTtlMs) / RENEWALS;
+    return Math.min(Math.max(shareMs, ATTEMPT_MS.least), ATTEMPT_MS.most);
+  }
+
+  /** Returns how long a read or write may keep a renewal waiting. The renewal has neither timed out then, nor is it too late. */
+  private patienceMs(): number {
+    return this.kept.size === 0 ? Infinity : PATIENCE * Math.min(this.attemptMs(), this.shortestTtlMs / RENEWALS);
+  }
+
+  private get shortestTtlMs(): number {
+    return Math.min(...this.ttls.keys());
   }
 }

@@ -33,6 +33,8 @@ export class Connection {
   readonly server: Server;
   readonly client: pg.Client;
   isClosed = false;
+  /** Whether {@link listen} has succeeded. It stays set after the connection has closed. */
+  isListening = false;
   private readonly driver: typeof pg;
   private readonly onClose: () => void;
   /** Rejects the wait that is under way. */
@@ -93,6 +95,13 @@ export class Connection {
       this.client.query(query);
     });
     return valueOf(await this.within(wait, answer));
+  }
+
+  /** Subscribes to a channel. The server delivers its notifications only between two transactions of this connection. */
+  async listen(channel: string, onNotification: (payload: string) => void, wait: Wait): Promise<void> {
+    this.client.on("notification", ({ payload = "" }) => onNotification(payload));
+    await this.query(`LISTEN ${channel}`, wait);
+    this.isListening = true;
   }
 
   /** Closes the socket without waiting for the server. It never cancels a statement, which may therefore still commit. */

@@ -5,8 +5,10 @@
  * connection. The text begins with `SET TRANSACTION`, which makes it independent of the database's default isolation level, and keeps
  * Pgpool-II from sending it to a standby. A statement with a parameter takes several messages, which go out in one write.
  *
- * We do not use `pg.Pool`, because after a failover it would hand out its half-open connections one by one, each for a whole timeout. It
- * also keeps the process alive during background work.
+ * Queries and notifications share one connection (pool.ts). So that a slow statement cannot cost a lock, the server cancels it before
+ * the next renewal is late. It is then repeated without that limit, if a second connection has proven to work beside it. We use
+ * `statement_timeout` for this, and never a cancel request, because that would also end a commit's wait for the synchronous standby,
+ * and show other clients a write that a failover can still lose.
  */
 
 import {
@@ -20,13 +22,13 @@ import {
   QuorateError,
   requestMs,
   type RunOptions,
-  startTimer,
 } from "@quorate/calls";
 import { messageOf } from "@quorate/kernel";
 
 import type { Server } from "./address.ts";
 import { Connection, loadDriver, type Wait } from "./connection.ts";
 import { loginFailure, queryFailure, sqlStateOf } from "./failures.ts";
+import { Pool, type PoolSize } from "./pool.ts";
 import { firstUseStatement, OUTDATED, schemaAdvice, type Tables } from "./tables.ts";
 import { Turns } from "./turns.ts";
 
@@ -35,10 +37,7 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   readonly limit?: Limit | undefined;
   /** Replaces the database's timeout. */
   readonly timeoutMs?: number;
-  /**
-   * Urgent queries, such as renewals, have a dedicated connection, which other queries neither use nor close. They try each server only
-   * once. Send one at a time.
-   */
+  /** Urgent queries, such as renewals, wait behind at most one other statement. They try each server only once. Send one at a time. */
   readonly isUrgent?: boolean;
   /** The value of `$1` in a single statement. Use it for private data, because PostgreSQL logs the text of a statement that fails. */
   readonly parameter?: string;
@@ -46,22 +45,16 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   readonly onSend?: () => void;
 }
 
-/** The connections to one server, either for urgent queries or for the others. A connection never changes its pool. */
-interface Pool {
-  readonly endpoint: string;
-  readonly isUrgent: boolean;
-  /**
-   * The idle connections, each with the timer that will close it. A query takes the most recently used one, so that
-   * surplus connections stay idle and are closed.
-   */
-  readonly idle: Map<Connection, NodeJS.Timeout>;
-  /**
-   * One callback for each attempt that waits for a connection. Call it with a connection to let the attempt go on, or
-   * without one to make it fail.
-   */
-  readonly waiters: Set<(connection?: Connection) => void>;
-  /** Whether a login is under way that may outlast its attempt. Only one may, so that hanging logins do not pile up. */
-  hasLongLogin: boolean;
+/** One query, with what its attempts have found out. */
+interface Query {
+  readonly statements: string;
+  readonly options: QueryOptions;
+  /** Returns how long the current attempt may wait. */
+  readonly waitOf: (mayRepeat: boolean) => Wait;
+  /** Whether the server has cancelled an attempt because of its time limit. */
+  wasCancelled: boolean;
+  /** Whether a second connection was served while the last attempt ran. Behind a pooler, a successful login would not prove that. */
+  hadCompany: boolean;
 }
 
 const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
@@ -70,34 +63,42 @@ const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
  * with a warning.
  */
 const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
-/** How many queries run at once, besides an urgent one. */
-const CONNECTIONS = 3;
-/** An unused connection is closed after this time, before a firewall may forget it. */
-const IDLE_MS = 10_000;
-/** The interval at which the listening connection is tested, because nothing else would reveal that it is half-open. */
+/** How many queries are under way at once, besides an urgent one. Those that pause before a retry count too. */
+const QUERIES = 3;
+const SIZE: PoolSize = { connections: 2, slowMs: 250 };
+/** The longest time limit of a first attempt. It is short, because a statement that exceeds it has to start again. */
+const FIRST_LIMIT_MS = 1000;
+/** How long we wait for the server to report that it has cancelled a statement. Giving up costs the connection, which locks may need. */
+const REPORT_MS = 1000;
+/** An unused listening connection is tested at this interval, because nothing else would reveal that it is half-open. */
 const HEARTBEAT_MS = 30_000;
-/** How long a login may take, for example while a database that has scaled to zero wakes up. */
-const LOGIN_MS = 30_000;
-const LISTEN_WAIT = { timeoutMs: 10_000, isBackground: true };
+const PROBE_WAIT = { timeoutMs: 10_000, isBackground: true };
 /** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
 const MISSING = new Set(["3F000", "42P01", "42883", OUTDATED]);
 const NO_PRIVILEGE = "42501";
+const CANCELLED = "57014";
 
 export class Database {
-  /** Whether notifications arrive at the moment. */
-  isListening = false;
-  private readonly servers: readonly Server[];
+  /**
+   * Returns for how many milliseconds other statements may keep an urgent query waiting, or Infinity while nothing is at stake.
+   * Statements with a `parameter` ignore it.
+   */
+  patienceMs = (): number => Infinity;
   private readonly tables: Tables;
   private readonly timeoutMs: number;
   private readonly failover: Failover;
-  private readonly turns = new Turns(CONNECTIONS);
+  private readonly turns = new Turns(QUERIES);
+  /** All connections, including those that are still logging in. */
   private readonly connections = new Set<Connection>();
-  private readonly pools: Pool[] = [];
+  private readonly pools = new Map<string, Pool>();
   /** Whether a query has succeeded. Tables that are missing or outdated after that may be in the middle of a restore, which changing them would break. */
   private hasSeenTables = false;
-  /** The pool whose connection last served an urgent query, such as a lock's renewal. The next one goes to the same server. */
-  private dedicated: Pool | undefined;
-  private listener: Connection | undefined;
+  /** The pool of the server that has last answered a query, and when, on the clock of `performance.now`. */
+  private answered: { readonly pool: Pool; readonly at: number } | undefined;
+  /** What `listen` was asked for. It is undefined again once we have found a pooler. */
+  private subscription: { readonly channel: string; readonly onHint: (payload?: string) => void } | undefined;
+  /** Aborts when the last listening connection has ended. */
+  private hearing = new AbortController();
   /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
   private failure: string | undefined;
 
@@ -105,15 +106,20 @@ export class Database {
    * @param tables - The tables to create or upgrade at first use.
    * @param timeoutMs - The timeout of a query, including its retries.
    */
-  constructor(servers: readonly Server[], tables: Tables, timeoutMs: number) {
-    this.servers = servers;
+  constructor(servers: readonly Server[], tables: Tables, timeoutMs: number, size: PoolSize = SIZE) {
     this.tables = tables;
     this.timeoutMs = timeoutMs;
     this.failover = new Failover(servers.map(({ endpoint }) => endpoint));
-    for (const { endpoint } of servers) {
-      for (const isUrgent of [false, true])
-        this.pools.push({ endpoint, isUrgent, idle: new Map(), waiters: new Set(), hasLongLogin: false });
+    for (const server of servers) {
+      const { endpoint } = server;
+      this.pools.set(endpoint, new Pool({ ...size, endpoint, open: (...args) => this.open(server, ...args) }));
     }
+  }
+
+  /** Whether notifications arrive at the moment. */
+  get isListening(): boolean {
+    for (const { isListening } of this.connections) if (isListening) return true;
+    return false;
   }
 
   /**
@@ -129,22 +135,11 @@ export class Database {
       const leftMs = Math.max(1, deadline - performance.now());
       return { timeoutMs: isUrgent ? timeoutMs : attemptMs(timeoutMs, leftMs, mayRepeat, attempts), isBackground };
     };
+    const query = { statements, options, waitOf, wasCancelled: false, hadCompany: false };
     const attempt = async (endpoint: string): Promise<string | undefined> => {
       attempts++;
-      const pool = this.pools.find((each) => each.endpoint === endpoint && each.isUrgent === isUrgent)!;
-      let connection: Connection | undefined;
       try {
-        const taken = (connection = takeIdle(pool) ?? (await this.acquire(pool, waitOf(true))));
-        const send = (): Promise<string | undefined> =>
-          this.send(taken, statements, waitOf(effect !== "once"), options);
-        const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
-        this.failure = undefined;
-        this.hasSeenTables = true;
-        if (isUrgent) this.dedicated = pool;
-        // An ordinary query has succeeded on another server, so we take that one for the primary. Send urgent queries
-        // there too. Otherwise we would write keys on the new primary, but renew locks on the old one.
-        else if (endpoint !== this.dedicated?.endpoint) this.dedicated = undefined;
-        return answer;
+        return await this.attempt(this.pools.get(endpoint)!, query);
       } catch (error) {
         if (!(error instanceof NodeFailure)) throw error;
         this.failure = error.message;
@@ -154,7 +149,6 @@ export class Database {
         throw new NodeFailure(error.type, error.message, { isFinal: true });
       } finally {
         if (limit !== undefined) limit.failure = this.failure;
-        if (connection !== undefined) addIdle(pool, connection);
       }
     };
     if (!isUrgent && !(await this.turns.begin({ timeoutMs, isBackground }))) {
@@ -165,7 +159,7 @@ export class Database {
     }
     try {
       limit?.signal.throwIfAborted();
-      if (isUrgent) this.returnToDedicated();
+      this.returnToPrimary();
       return await this.failover.run(attempt, { effect, deadline, isBackground, signal });
     } finally {
       if (!isUrgent) this.turns.end();
@@ -173,23 +167,24 @@ export class Database {
   }
 
   /**
-   * Listens to a channel until `close`, on a connection of its own. Behind a pooler it does nothing. Call it only once.
+   * Listens to a channel until `close`, which keeps a connection open. Behind a pooler it does nothing. Call it only once.
    * @param onHint - Gets each notification's payload. It is called without one whenever notifications may have been missed.
    */
   listen(channel: string, onHint: (payload?: string) => void): void {
+    this.subscription = { channel, onHint };
     const backoff = this.failover.backoff();
     void detached(async () => {
-      while (!this.failover.isClosed) {
-        // A failure needs no report, because the caller polls, and its queries meet the same problem.
-        const end = await this.listenOnce(channel, onHint).catch(() => "broken");
-        this.listener?.close();
-        if (end === "pooler") return;
-        if (this.isListening) {
-          this.isListening = false;
-          backoff.reset();
-          onHint();
+      while (!this.failover.isClosed && this.subscription !== undefined) {
+        this.hearing = new AbortController();
+        if (!this.isListening || performance.now() - (this.answered?.at ?? -Infinity) >= HEARTBEAT_MS) {
+          this.returnToPrimary();
+          await this.probe(this.pools.get(this.failover.current)!);
         }
-        await backoff.wait({ isBackground: true });
+        if (this.isListening) {
+          backoff.reset();
+          await pause(HEARTBEAT_MS, { signal: this.hearing.signal, isBackground: true });
+        }
+        if (!this.isListening) await backoff.wait({ isBackground: true });
       }
     });
   }
@@ -197,90 +192,65 @@ export class Database {
   /** Closes all connections, so that pending queries fail. */
   close(): void {
     this.failover.close();
-    for (const { waiters } of this.pools) for (const end of waiters) end();
+    for (const pool of this.pools.values()) pool.close();
     for (const connection of this.connections) connection.close();
   }
 
   /**
-   * Goes back to the dedicated connection's server, as long as that connection is open. Another query may have left that server only
-   * because its own connection or login has failed, which must not cost the client its locks.
+   * Goes back to the server that has last answered, if a connection to it is ready. Another query may have left that server only
+   * because a second connection or its login has failed, which must not cost the client its locks.
    */
-  private returnToDedicated(): void {
-    const { dedicated, failover } = this;
-    if (dedicated === undefined || dedicated.idle.size === 0 || dedicated.endpoint === failover.current) return;
-    failover.prefer(failover.endpoints.indexOf(dedicated.endpoint));
+  private returnToPrimary(): void {
+    const { failover } = this;
+    const pool = this.answered?.pool;
+    if (pool !== undefined && pool.endpoint !== failover.current && pool.hasIdle)
+      failover.prefer(failover.endpoints.indexOf(pool.endpoint));
   }
 
-  /**
-   * Starts a login, and waits for a connection. A slow login cannot be told from one that hangs, so the attempt gives up at its
-   * timeout, but the login goes on and serves a later attempt.
-   */
-  private acquire(pool: Pool, wait: Wait): Promise<Connection> {
-    return new Promise((resolve, reject) => {
-      let failure: unknown = loginFailure(pool.endpoint, `no login within ${Math.round(wait.timeoutMs)} ms`);
-      const end = (connection?: Connection): void => {
-        clearTimeout(timer);
-        pool.waiters.delete(end);
-        if (connection === undefined) reject(failure);
-        else resolve(connection);
-      };
-      const timer = startTimer(wait.timeoutMs, end);
-      if (wait.isBackground) timer?.unref();
-      pool.waiters.add(end);
-      this.logIn(pool, wait.timeoutMs).then(
-        (connection) => {
-          const [taker] = pool.waiters.has(end) ? [end] : pool.waiters;
-          return taker === undefined ? addIdle(pool, connection) : taker(connection);
-        },
-        (error: unknown) => {
-          failure = error;
-          // If the server is full, a connection that has become idle meanwhile can still serve the attempt.
-          if (pool.waiters.has(end)) end(error instanceof NodeFailure && error.stays ? takeIdle(pool) : undefined);
-        },
-      );
-    });
-  }
-
-  private async logIn(pool: Pool, timeoutMs: number): Promise<Connection> {
-    if (pool.hasLongLogin) return this.open(pool.endpoint, { timeoutMs, isBackground: true });
-    pool.hasLongLogin = true;
-    const wait = { timeoutMs: Math.max(timeoutMs, LOGIN_MS), isBackground: true };
-    return this.open(pool.endpoint, wait).finally(() => (pool.hasLongLogin = false));
-  }
-
-  private async open(endpoint: string, wait: Wait, onClose?: () => void): Promise<Connection> {
-    const driver = await loadDriver();
-    if (this.failover.isClosed) throw closed();
-    let connection: Connection | undefined;
+  private async attempt(pool: Pool, query: Query): Promise<string | undefined> {
+    const { effect, limit, isUrgent = false } = query.options;
+    /** Until this time, on the clock of `performance.now`, the server has certainly not cancelled the statement. */
+    let runsUntil = Infinity;
+    const onSlow = async (): Promise<void> => {
+      // A slow statement endangers renewals, and holds back its connection's notifications.
+      if (runsUntil === Infinity && this.subscription === undefined) return;
+      if ((await this.probe(pool)) && performance.now() < runsUntil) query.hadCompany = true;
+    };
+    const borrower = { isUrgent, onSlow: isUrgent ? undefined : () => void onSlow() };
+    const connection = await pool.take(borrower, query.waitOf(true));
     try {
-      connection = new Connection(
-        driver,
-        this.servers.find((server) => server.endpoint === endpoint)!,
-        () => {
-          this.connections.delete(connection!);
-          for (const pool of this.pools) removeIdle(pool, connection!);
-          onClose?.();
-        },
-      );
-      this.connections.add(connection);
-      await connection.open(wait);
-      return connection;
-    } catch (error) {
-      connection?.close();
-      throw loginFailure(endpoint, error);
+      const limitMs = isUrgent ? Infinity : this.timeLimit(pool, connection, query);
+      runsUntil = performance.now() + limitMs;
+      query.hadCompany = false;
+      const send = (): Promise<string | undefined> => this.send(pool, connection, query, limitMs);
+      const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
+      this.onAnswer(pool);
+      return answer;
+    } finally {
+      pool.giveBack(connection);
     }
   }
 
-  private async send(
-    connection: Connection,
-    statements: string,
-    wait: Wait,
-    { onSend, parameter, isUrgent = false }: QueryOptions,
-  ): Promise<string | undefined> {
-    const { endpoint } = connection.server;
+  /** Returns after how many milliseconds the server has to cancel an attempt that is not urgent. */
+  private timeLimit(pool: Pool, connection: Connection, { wasCancelled, hadCompany }: Query): number {
+    const patienceMs = this.patienceMs();
+    if (patienceMs === Infinity) return Infinity;
+    if (!wasCancelled) return Math.min(patienceMs, FIRST_LIMIT_MS);
+    return hadCompany && pool.reserve(connection) ? Infinity : patienceMs;
+  }
+
+  private async send(pool: Pool, connection: Connection, query: Query, limitMs: number): Promise<string | undefined> {
+    const { statements, options } = query;
+    const { effect, onSend, parameter } = options;
+    let [begin, wait] = [BEGIN, query.waitOf(effect !== "once")];
+    if (limitMs < Infinity) {
+      const cancelMs = Math.ceil(Math.min(limitMs, wait.timeoutMs));
+      begin += `; SET LOCAL statement_timeout = ${cancelMs}`;
+      wait = { ...wait, timeoutMs: Math.max(wait.timeoutMs, cancelMs + REPORT_MS) };
+    }
     const run = (): Promise<string | undefined> => {
       onSend?.();
-      if (parameter === undefined) return connection.query(`${BEGIN}; ${statements}`, wait);
+      if (parameter === undefined) return connection.query(`${begin}; ${statements}`, wait);
       // The SQL comment tells Pgpool-II to send the statement to the primary.
       return connection.queryAfter(SET_ISOLATION, `/*NO LOAD BALANCE*/ ${statements}`, parameter, wait);
     };
@@ -291,61 +261,90 @@ export class Database {
         return run();
       });
     } catch (error) {
-      if (sqlStateOf(error) === NO_PRIVILEGE) {
-        const { database, user = "ROLE" } = connection.client;
-        const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
-        throw new QuorateError("refused", `${advice} (${messageOf(error)})`);
+      if (sqlStateOf(error) === CANCELLED && limitMs < Infinity) {
+        query.wasCancelled = true;
+        const reason = `a slow statement was cancelled, because this client needs its connection to renew its locks: allow it a second connection, or raise ttlMs`;
+        throw new NodeFailure("rejected", `PostgreSQL at ${pool.endpoint}: ${reason}`, { stays: true });
       }
-      if (MISSING.has(sqlStateOf(error))) {
-        const remedy = `unless a restore is under way, run quorate schema ${this.tables.part} URL --apply`;
-        throw new NodeFailure(
-          "rejected",
-          `PostgreSQL at ${endpoint}: Quorate's tables have disappeared or were replaced: ${remedy} (${messageOf(error)})`,
-        );
-      }
-      const failure = queryFailure(endpoint, error);
-      if (failure instanceof NodeFailure && !failure.stays) {
-        // After a failover, the other connections lead to the wrong server too.
-        connection.close();
-        this.listener?.close();
-        for (const pool of this.pools) {
-          if (isUrgent || !pool.isUrgent) for (const each of pool.idle.keys()) each.close();
-        }
-      }
-      throw failure;
+      throw this.explain(pool, connection, error);
     }
   }
 
-  /** Listens until the connection breaks, and then rejects. */
-  private async listenOnce(channel: string, onHint: (payload?: string) => void): Promise<"pooler"> {
-    const ended = new AbortController();
-    const connection = (this.listener = await this.open(this.failover.current, LISTEN_WAIT, () => ended.abort()));
-    // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It gives itself away
-    // by inventing the process id that the login reports.
-    const processId = await connection.query("SELECT pg_backend_pid()", LISTEN_WAIT);
-    if (processId !== String(Reflect.get(connection.client, "processID"))) return "pooler";
-    connection.client.on("notification", ({ payload = "" }) => onHint(payload));
-    await connection.query(`LISTEN ${channel}`, LISTEN_WAIT);
-    this.isListening = true;
-    onHint();
-    for (;;) {
-      await pause(HEARTBEAT_MS, { signal: ended.signal, isBackground: true });
-      await connection.query(`LISTEN ${channel}`, LISTEN_WAIT);
+  /** Translates a statement's error, and closes the connections that it makes suspect. */
+  private explain(pool: Pool, connection: Connection, error: unknown): NodeFailure | QuorateError {
+    const { endpoint } = pool;
+    if (sqlStateOf(error) === NO_PRIVILEGE) {
+      const { database, user = "ROLE" } = connection.client;
+      const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
+      return new QuorateError("refused", `${advice} (${messageOf(error)})`);
+    }
+    if (MISSING.has(sqlStateOf(error))) {
+      const remedy = `unless a restore is under way, run quorate schema ${this.tables.part} URL --apply`;
+      const reason = `Quorate's tables have disappeared or were replaced: ${remedy} (${messageOf(error)})`;
+      return new NodeFailure("rejected", `PostgreSQL at ${endpoint}: ${reason}`);
+    }
+    const failure = queryFailure(endpoint, error);
+    if (failure instanceof NodeFailure && !failure.stays) {
+      connection.close();
+      // After a failover, the other connections lead to the wrong server too. But locks may depend on one, and will find that out.
+      if (this.patienceMs() === Infinity) pool.closeIdle();
+    }
+    return failure;
+  }
+
+  private onAnswer(pool: Pool): void {
+    const former = this.answered?.pool;
+    this.answered = { pool, at: performance.now() };
+    this.failure = undefined;
+    this.hasSeenTables = true;
+    // Another server is the primary now, so the former one has no more notifications for us.
+    if (former !== pool) former?.closeIdle();
+  }
+
+  /**
+   * Sends a trivial statement, and makes its connection listen if we want notifications. Resolves to whether the server has answered.
+   * A failure needs no report, because the queries meet the same problem.
+   */
+  private async probe(pool: Pool): Promise<boolean> {
+    let connection: Connection | undefined;
+    try {
+      connection = await pool.take({ isUrgent: false }, PROBE_WAIT);
+      // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It gives itself
+      // away by inventing the process id that the login reports.
+      const processId = await connection.query("SELECT pg_backend_pid()", PROBE_WAIT);
+      if (processId !== String(Reflect.get(connection.client, "processID"))) this.subscription = undefined;
+      if (this.subscription !== undefined && !connection.isListening) {
+        const { channel, onHint } = this.subscription;
+        await connection.listen(channel, onHint, PROBE_WAIT);
+        onHint();
+      }
+      return true;
+    } catch {
+      connection?.close();
+      return false;
+    } finally {
+      if (connection !== undefined) pool.giveBack(connection);
     }
   }
-}
 
-function takeIdle(pool: Pool): Connection | undefined {
-  const connection = [...pool.idle.keys()].at(-1);
-  if (connection !== undefined) removeIdle(pool, connection);
-  return connection;
-}
-
-function addIdle({ idle }: Pool, connection: Connection): void {
-  if (!connection.isClosed) idle.set(connection, setTimeout(() => connection.close(), IDLE_MS).unref());
-}
-
-function removeIdle({ idle }: Pool, connection: Connection): void {
-  clearTimeout(idle.get(connection));
-  idle.delete(connection);
+  private async open(server: Server, wait: Wait, onClose: (connection: Connection) => void): Promise<Connection> {
+    const driver = await loadDriver();
+    if (this.failover.isClosed) throw closed();
+    let connection: Connection | undefined;
+    try {
+      connection = new Connection(driver, server, () => {
+        this.connections.delete(connection!);
+        onClose(connection!);
+        if (!connection!.isListening || this.isListening) return;
+        this.hearing.abort();
+        this.subscription?.onHint();
+      });
+      this.connections.add(connection);
+      await connection.open(wait);
+      return connection;
+    } catch (error) {
+      connection?.close();
+      throw loginFailure(server.endpoint, error);
+    }
+  }
 }

@@ -24,6 +24,8 @@ import { DocumentStore } from "./state/document-store.ts";
 
 /** The share of a shutdown's time that is kept for telling the other instances. */
 const LEAVING_SHARE = 1 / 5;
+/** An exchange, a save and a fetch may be under way at once. Edits must not wait noticeably behind a large document. */
+const POOL = { connections: 3, slowMs: 25 };
 
 export class PostgresDocuments {
   readonly server: DocumentServer;
@@ -37,7 +39,7 @@ export class PostgresDocuments {
   /** @throws ServerError if the settings are unusable. */
   constructor(servers: readonly Server[], settings: DocumentsSettings, hooks: Hooks, logger: Log) {
     const application = applicationOf(settings, hooks);
-    const database = (this.database = new Database(servers, DOCUMENT_TABLES, EXCHANGE_MS));
+    const database = (this.database = new Database(servers, DOCUMENT_TABLES, EXCHANGE_MS, POOL));
     const documents = new DocumentStore(OPEN_BYTES, {
       keepsDeleted: settings.documentsKeepDeleted,
       documentBytes: DOCUMENT_BYTES,
