@@ -3,10 +3,13 @@
 //     npm install quorate
 //     node scheduled-job.ts
 
+import { EventEmitter, once } from "node:events";
+
 import { Cluster } from "quorate/testing";
 
 const cluster = await Cluster.start({ nodes: 3 });
-const done = new AbortController();
+const events = new EventEmitter();
+const done = once(events, "done");
 const periods = new Set<number>();
 
 async function runInstance() {
@@ -15,15 +18,16 @@ async function runInstance() {
     console.log(periods.has(due) ? "a report was sent twice" : `report ${periods.add(due).size}`);
     if (periods.size === 2) {
       console.log("this instance shuts down");
-      void q.close(); // as at SIGTERM: the next instance takes over after this run
+      void q.close({ timeoutMs: 25_000 }); // as at SIGTERM: the next instance takes over after this run
     }
     if (periods.size === 4) {
       console.log("the leader of the cluster crashes");
       await cluster.crash(await cluster.leader());
     }
-    if (periods.size === 6) done.abort();
+    if (periods.size === 6) events.emit("done");
   };
-  await q.every("reports", 250, sendReport, { signal: done.signal });
+  void done.then(() => q.close({ timeoutMs: 25_000 }));
+  await q.every("reports", 250, sendReport);
 }
 
 await Promise.all([runInstance(), runInstance(), runInstance()]);

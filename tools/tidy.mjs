@@ -79,6 +79,8 @@ const LAYERS = {
     "specs",
     // The status page imports the types of its views from here.
     "runtime/service",
+    // The status page describes scheduled jobs with the client's code.
+    "client",
     // The lab page runs a simulation of this service (see without-node.mjs).
     "services/zookeeper",
   ],

@@ -19,9 +19,20 @@ export interface Clock {
    * Otherwise the client whose clock is furthest ahead would run all jobs.
    */
   readonly spreadMs: number;
+  /**
+   * For how many milliseconds a client keeps trying a job's lock that is busy with something other than a run, before it joins the queue.
+   * Usually another client is just about to claim the run. But if the application uses the lock heavily, only the queue gives a turn.
+   */
+  readonly queueAfterMs: number;
 }
 
-export const REAL_CLOCK: Clock = { now: () => Date.now(), timers: undefined, mostPauseMs: 1000, spreadMs: 100 };
+export const REAL_CLOCK: Clock = {
+  now: () => Date.now(),
+  timers: undefined,
+  mostPauseMs: 1000,
+  spreadMs: 100,
+  queueAfterMs: 2000,
+};
 
 /** Jobs run exactly when they are due, and set no timers in between, each of which would cost a test real time. */
 export const TEST_CLOCK: Clock = {
@@ -29,4 +40,5 @@ export const TEST_CLOCK: Clock = {
   timers: globalThis,
   mostPauseMs: LONGEST_TIMER_MS,
   spreadMs: 0,
+  queueAfterMs: 0,
 };

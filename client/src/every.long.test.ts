@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { Etcd } from "./etcd/etcd.ts";
-import { QuorateError } from "./index.ts";
+import { QuorateError, type Run } from "./index.ts";
 import type { Commit } from "./service.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startNode } from "./suites/servers.fixture.ts";
@@ -34,6 +34,27 @@ for (const [content, advice] of [
   });
 }
 
+test("a job runs although its user may not write the list of jobs, and says so once", async (t) => {
+  const logger = new RecordingLogger();
+  const q = (await startNode(t)).client({ logger });
+  const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
+  let isDenied = true;
+  t.mock.method(Etcd.prototype, "read", function (this: Etcd, ...args: Parameters<typeof read>) {
+    if (isDenied && args[0] === "quorate.jobs/job") throw new QuorateError("refused", "permission denied");
+    return read.apply(this, args);
+  });
+  let runs = 0;
+  const job = q.every("job", 200, () => runs++);
+  await until(() => runs > 2);
+  assert.equal(
+    logger.lines.filter((line) => line.includes("until this client can write the key quorate.jobs/job")).length,
+    1,
+  );
+  isDenied = false;
+  await until(async () => (await q.jobs("job")).length === 1);
+  await Promise.all([q.close({ timeoutMs: 10_000 }), job]);
+});
+
 test("a new cron schedule begins after the last run, even if this clock is behind, and sets no timer that overflows", async (t) => {
   const q = (await startNode(t)).client();
   const due = Date.now() + 100 * 86_400_000;
@@ -57,9 +78,10 @@ test("a run is made up if its leader loses the lock between recording and starti
   t.mock.method(Etcd.prototype, "commit", async function (this: Etcd, request: Commit) {
     const result = await commit.call(this, request, undefined);
     const [change] = request.changes;
-    if (change?.type === "put") states.push(JSON.parse(Buffer.from(change.value).toString()).state);
+    if (change?.type !== "put" || change.key !== RECORD) return result;
+    states.push(JSON.parse(Buffer.from(change.value).toString()).state);
     // The lease runs out on this client's clock just as the first record is accepted.
-    if (change !== undefined && states.length === 1) leftMs.mock.mockImplementationOnce(() => 0);
+    if (states.length === 1) leftMs.mock.mockImplementationOnce(() => 0);
     return result;
   });
   const runs: number[] = [];
@@ -80,7 +102,8 @@ test("a run waits until it is due if the clock is set back while its record is b
     const result = await commit.call(this, request, undefined);
     const [change] = request.changes;
     // The step is longer than one pause of the schedule, so that the run has to wait more than once.
-    if (change?.type === "put") behindMs ||= now() - JSON.parse(Buffer.from(change.value).toString()).due + 1300;
+    if (change?.type === "put" && change.key === RECORD)
+      behindMs ||= now() - JSON.parse(Buffer.from(change.value).toString()).due + 1300;
     return result;
   });
   const wasDue: boolean[] = [];
@@ -95,12 +118,12 @@ test("a leader runs what its predecessor returns late, and counts it as missed i
   const q = (await startNode(t)).client();
   const periodMs = 100 * 86_400_000;
   const due = Math.floor(Date.now() / periodMs) * periodMs;
-  await q.put(RECORD, JSON.stringify({ due, missed: 2, state: "claimed" }));
+  await q.put(RECORD, JSON.stringify({ due, missed: 2, state: "claimed", startedAt: Date.now() }));
   await q.put(`old-${RECORD}`, JSON.stringify({ due: due - 2 * periodMs, missed: 2, state: "returned" }));
-  const timers = t.mock.method(globalThis, "setTimeout");
   const runs: number[][] = [];
-  const jobs = ["job", "old-job"].map((name) => q.every(name, periodMs, (run) => runs.push([run.due, run.missed])));
-  await until(() => runs.length === 1 && timers.mock.calls.filter((call) => call.arguments[1] === 1000).length >= 2);
+  const work = (run: Run): unknown => runs.push([run.due, run.missed]);
+  const jobs = ["job", "old-job"].map((name) => q.every(name, periodMs, work, { ttlMs: 2000 }));
+  await until(async () => runs.length === 1 && (await q.get(RECORD))!.includes("interrupted"));
   await q.put(RECORD, JSON.stringify({ due, missed: 2, state: "returned" }));
   await until(() => runs.length === 2);
   await q.close();

@@ -1,27 +1,43 @@
 /**
  * A distributed cron job, which runs once for each due time on one of several clients.
  *
- * Each client sleeps until a run is due, and then asks for the job's lock. The holder looks at the record of the last run, records
- * the new run, runs the job and releases the lock. Those who get the lock after it find the record, and go back to sleep. No due
- * time therefore runs twice, even if clocks differ. The waiting clients are also the ones who notice an interrupted run.
+ * Each client sleeps until a run is due, and then reads the record of the last run (job-record.ts). If nobody has claimed the run yet,
+ * it tries the job's lock. The holder reads the record again, claims the run, runs the job, records the outcome and releases the lock.
+ * No due time therefore runs twice, even if clocks differ.
+ *
+ * The other clients go back to sleep. They do not wait in the lock's queue, because one that died there would hold up the job until its
+ * entry had expired. While a run lasts, they try the lock now and then. Whoever gets it, and finds the run still claimed, knows that
+ * it was interrupted.
  *
  * A client may lose the lock after recording a run and before starting it, for example because the cluster was slow. Only that
  * client knows that the run never began, so it returns the run to the next holder.
  */
 
-import { atMost, hasCode, pause, QuorateError } from "@quorate/calls";
-import type { OptionNames } from "@quorate/kernel";
+import { atMost, hasCode, pause, type PauseOptions, QuorateError } from "@quorate/calls";
+import { messageOf, type OptionNames } from "@quorate/kernel";
 
 import { NoCluster } from "./addresses.ts";
 import type { Clock } from "./clock.ts";
-import { lead, REFUSED_MS } from "./lead.ts";
-import { type Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } from "./lock.ts";
+import {
+  dueRun,
+  type EndedRun,
+  firstDue,
+  isUnfinished,
+  type JobRecord,
+  parseRecord,
+  recordKey,
+  startedRun,
+  withOutcome,
+} from "./job-record.ts";
+import { type ListedJob, listKey } from "./job-status.ts";
+import { REFUSED_MS } from "./lead.ts";
+import { Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } from "./lock.ts";
 import type { Schedule } from "./schedule.ts";
 import type { LockRequest } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
 import { isAbortOf, REPEAT_MS, Trouble } from "./trouble.ts";
 import { lostLock } from "./validity.ts";
-import { Writes } from "./writes.ts";
+import { type Transaction, Writes } from "./writes.ts";
 
 export interface EveryOptions extends Omit<LockOptions, "shared" | "signal" | "timeoutMs"> {
   /** Aborting this signal takes this client out of the schedule, and aborts the signal of its current run. */
@@ -45,6 +61,10 @@ export interface Run extends Lock {
   readonly due: number;
   /** Number of due times without a run between the last run and this one. For a cron schedule, counting stops at about 1,000. */
   readonly missed: number;
+  /** The run before this one, on whichever instance, or undefined if there was none. Its `outcome` tells whether it was cut off. */
+  readonly previous: EndedRun | undefined;
+  /** The due time of the latest run that has succeeded, or undefined if none has. A job that must skip nothing continues from there. */
+  readonly lastSucceededDue: number | undefined;
 }
 
 export interface Job {
@@ -52,20 +72,8 @@ export interface Job {
   readonly work: (run: Run) => unknown;
   readonly repeatInterrupted: boolean;
   readonly maxRunMs: number;
-}
-
-/** The record of the last run. Until a cron schedule has had a run, `due` is the time at which the schedule began. */
-interface LastRun {
-  /** The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise it. */
-  readonly version?: number;
-  readonly due: number;
-  readonly missed: number;
-  /** A run that is still `claimed` under a later holder was interrupted. One that is `returned` has never begun. */
-  readonly state: "claimed" | "ended" | "returned";
-  /** A random id, by which a client recognises its own record. */
-  readonly id?: string;
-  /** The cron schedule that the record belongs to, or undefined for a period. */
-  readonly cron?: string | undefined;
+  /** Logs that the servers are out of reach. */
+  readonly outage: Trouble;
 }
 
 export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
@@ -76,13 +84,15 @@ export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
 };
 
 const RETRY_MS = 200;
+/** If a job is due at least this often, the look at its next due time is soon enough to learn how another client's run has ended. */
+const OFTEN_MS = 60_000;
 
-/** Takes part in the schedule. Resolves once `locking.stop` has aborted and the last run has finished. */
+/** Takes part in the schedule. Resolves once `locking.wait` has aborted and the last run has finished. */
 export async function every(locking: Locking, request: LockRequest, job: Job): Promise<void> {
   try {
     await new Scheduler(locking, request, job).run();
   } catch (error) {
-    if (!isAbortOf(locking.stop, error)) throw error;
+    if (!locking.wait.signal.aborted || !hasCode(error, "closed", "cancelled")) throw error;
   }
 }
 
@@ -90,18 +100,21 @@ class Scheduler {
   private readonly locking: Locking;
   private readonly request: LockRequest;
   private readonly job: Job;
+  /** Aborts when this client leaves the schedule. A run in progress may go on until `locking.stop` aborts too. */
+  private readonly leaving: AbortSignal;
   /** The key of the record of the last run. */
   private readonly key: string;
-  private readonly refusals: Trouble;
+  /** These log that the job's record, or its lock, is refused. One may work while the other does not. */
+  private readonly refusals: Readonly<Record<"record" | "lock", Trouble>>;
   private readonly clock: Clock;
   private readonly joinedAt: number;
   /**
    * The last run that this client knows of. We keep it in memory because restoring the cluster from a backup may bring
    * back an older record.
    */
-  private last: LastRun | undefined;
-  /** The due time of a run that this client has found interrupted, and will not repeat. */
-  private interruptedDue: number | undefined;
+  private last: JobRecord | undefined;
+  /** Whether the job is in the list that `q.jobs` reads. */
+  private listing: "missing" | "refused" | "done" = "missing";
   /** The due time of the run that this client is executing. */
   private runningDue: number | undefined;
   /** When an overdue run was last logged, on the clock of `performance.now`. */
@@ -111,142 +124,221 @@ class Scheduler {
     this.locking = locking;
     this.request = request;
     this.job = job;
+    this.leaving = locking.wait.signal;
     this.clock = locking.clock;
     this.joinedAt = this.clock.now();
-    this.key = `${request.name}.schedule/last-run`;
-    this.refusals = new Trouble(locking.logger, `the job ${request.name}`);
+    this.key = recordKey(request.name);
+    const trouble = (): Trouble => new Trouble(locking.logger, `the job ${request.name}`);
+    this.refusals = { record: trouble(), lock: trouble() };
   }
 
   async run(): Promise<never> {
-    for (;;) {
-      await this.sleep();
-      const done = new AbortController();
-      void this.warnWhileOverdue(done.signal);
-      try {
-        // `lead` waits for the lock through outages and refusals, and asks again if the lock is lost.
-        await lead(this.locking, this.request, (lock, holder) => this.takeTurn(lock, holder));
-      } finally {
-        done.abort();
-      }
+    /** For how long the lock has been busy although no run is on record, as when somebody runs the job by hand. */
+    let blockedMs = 0;
+    for (let isFirst = true; ; isFirst = false) {
+      this.leaving.throwIfAborted();
+      const known = this.last?.id;
+      await this.load(this.leaving);
+      await this.list();
+      const isRunning = isUnfinished(this.last);
+      // A run that has begun since the last look is hardly interrupted yet, so that question can wait.
+      const hasWork = isRunning ? isFirst || this.last?.id === known || this.isDue : this.hasWork;
+      const queues = !isRunning && blockedMs >= this.clock.queueAfterMs;
+      const result = hasWork ? await this.attempt(queues) : "done";
+      const retryMs = result === "busy" && !isRunning ? Math.max(RETRY_MS, blockedMs / 2) : 0;
+      blockedMs = retryMs === 0 ? 0 : blockedMs + retryMs;
+      if (result === "busy" && isRunning && this.isDue) this.warnOfOverdue(this.job.schedule.latest(this.clock.now()));
+      if (retryMs > 0) await pause(retryMs, { signal: this.leaving }, this.clock.timers);
+      else if (result !== "failed") await this.sleep();
     }
   }
 
-  /** Sleeps until the record shows that there is something to do under the lock. */
+  /** Sleeps until the next due time, or until it is time to look whether another client's run has been interrupted or returned. */
   private async sleep(): Promise<void> {
-    const { stop: signal } = this.locking;
+    const { clock, leaving: signal } = this;
     const { schedule } = this.job;
-    const share = Math.random();
-    for (let pauses = 0; ; pauses++) {
-      signal.throwIfAborted();
-      // A former holder may still return its run, so look at its record at growing intervals.
-      const mayReturn = this.last?.state === "claimed" && Number.isInteger(Math.log2(pauses));
-      if (pauses === 0 || mayReturn || this.isDue) {
-        await this.load(signal);
-        const isRunning = this.last?.state === "claimed" && this.last.due !== this.interruptedDue;
-        if (isRunning || this.isDue || this.isNewSchedule) return;
-      }
-      const due = firstDue(this.last, schedule);
-      const leftMs = due - this.clock.now();
-      const spreadMs =
-        leftMs > this.clock.mostPauseMs ? 0 : share * Math.min(this.clock.spreadMs, (schedule.next(due) - due) / 10);
-      await pause(Math.max(0, Math.min(leftMs, this.clock.mostPauseMs)) + spreadMs, { signal }, this.clock.timers);
+    const owed = firstDue(this.last, schedule);
+    const isOverdue = isUnfinished(this.last) && owed <= clock.now();
+    const due = isOverdue ? schedule.next(clock.now()) : owed;
+    const periodMs = schedule.next(due) - due;
+    let lookMs = this.lookMs(isOverdue, periodMs);
+    const spreadMs = Math.random() * Math.min(clock.spreadMs, periodMs / 10);
+    while (!signal.aborted && lookMs > 0 && due > clock.now()) {
+      const leftMs = due - clock.now();
+      const stepMs = Math.max(0, Math.min(leftMs, clock.mostPauseMs, lookMs));
+      await pause(stepMs + (stepMs === leftMs ? spreadMs : 0), { signal }, clock.timers);
+      lookMs -= stepMs;
     }
   }
 
-  /** Does what is due, while this client holds the lock. Often an earlier holder has already done it. */
+  /** Returns after how many milliseconds to read the record again, if no due time comes first. */
+  private lookMs(isOverdue: boolean, periodMs: number): number {
+    const { last } = this;
+    const ttlMs = 1000 * this.request.ttlSeconds;
+    if (last?.state !== "claimed") return Infinity;
+    // These runs have to begin soon after the lock is free.
+    if (isOverdue || this.job.repeatInterrupted) return ttlMs / 3;
+    if (periodMs <= OFTEN_MS) return Infinity;
+    // An instance that was taken for dead may still return its run, so look at growing intervals.
+    return isUnfinished(last) ? ttlMs : Math.max(ttlMs, this.clock.now() - startedRun(last).startedAt);
+  }
+
+  /**
+   * Takes the lock and does what is due. Resolves to `failed`, after a pause, if there is an outage or the lock was lost.
+   * @param queues - Whether to wait for a busy lock in its queue.
+   */
+  private async attempt(queues: boolean): Promise<"done" | "busy" | "failed"> {
+    const done = new AbortController();
+    void this.warnWhileOverdue(done.signal);
+    try {
+      const holder = await Holder.acquire(this.locking, { ...this.request, ifFree: !queues });
+      this.locking.wait.isBusy = false;
+      this.refusals.lock.succeeded();
+      await holder?.run((lock) => this.takeTurn(lock, holder));
+      return holder === undefined ? "busy" : "done";
+    } catch (error) {
+      this.locking.wait.isBusy = false;
+      await this.pauseAfter(error, this.leaving, "lock");
+      return "failed";
+    } finally {
+      done.abort();
+    }
+  }
+
+  /** Does what is due, while this client holds the lock. An earlier holder may already have done it. */
   private async takeTurn(lock: Lock, holder: Holder): Promise<void> {
     const { schedule, repeatInterrupted } = this.job;
-    this.locking.wait.isBusy = false;
     await this.load(lock.signal);
-    const interrupted = this.last?.state === "claimed" ? this.last : undefined;
-    const repeated = repeatInterrupted ? interrupted : undefined;
-    if (repeated === undefined) {
-      this.interruptedDue = interrupted?.due;
-      if (this.isNewSchedule) {
-        // A new or changed schedule owes no run for the time before it was deployed. Record when it began, so that its
-        // first run is made up even if all instances are down at that time.
-        const due = Math.max(this.joinedAt, this.last?.due ?? 0);
-        await this.save(lock, { due, missed: 0, state: "ended", cron: schedule.cron });
-      }
-      if (!this.isDue) return;
+    if (this.last !== undefined && isUnfinished(this.last)) {
+      const { due, instance } = startedRun(this.last);
+      await this.save(lock, withOutcome(this.last, "interrupted"));
+      this.warnOfInterruption(due, `its instance ${instance && `"${instance}" `}has died or lost the lock`);
     }
-    const run = repeated ?? claim(this.last, schedule, this.clock.now());
+    const repeated = repeatInterrupted && this.last?.state === "claimed" ? this.last : undefined;
+    const history = { cron: schedule.cron, ended: this.last?.ended, succeededDue: this.last?.succeededDue };
+    if (repeated === undefined && this.isNewSchedule) {
+      // A new or changed schedule owes no run for the time before it was deployed. Record when it began, so that its
+      // first run is made up even if all instances are down at that time.
+      const due = Math.max(this.joinedAt, this.last?.due ?? 0);
+      await this.save(lock, { due, missed: 0, state: "ended", ...history });
+    }
+    if (this.leaving.aborted || (repeated === undefined && !this.isDue)) return;
+    const startedAt = this.clock.now();
+    const { due, missed } = repeated ?? dueRun(this.last, schedule, startedAt);
+    const own = { id: crypto.randomUUID(), startedAt, instance: this.request.value };
+    // A repeated run keeps its schedule, so that a changed one is still noticed afterwards.
+    const run: JobRecord = {
+      due,
+      missed,
+      state: "claimed",
+      ...history,
+      ...own,
+      ...(repeated && { cron: repeated.cron }),
+    };
     try {
-      if (repeated === undefined) await this.save(lock, run);
+      await this.save(lock, run);
       // The clock may have been set back while the record was being saved, and no run may begin before it is due.
-      while (run.due > this.clock.now() && !lock.signal.aborted) {
-        await pause(
-          Math.min(run.due - this.clock.now(), this.clock.mostPauseMs),
-          { signal: lock.signal },
-          this.clock.timers,
-        );
+      while (due > this.clock.now() && !lock.signal.aborted) {
+        await this.pauseTowards(due, { signal: lock.signal });
       }
       lock.signal.throwIfAborted();
       // The process may have been paused since the server accepted the record, and another client may be at work already.
       if (!holder.isHeld()) throw lostLock(lock.name);
     } catch (error) {
-      if (repeated === undefined) await this.giveBack(run);
+      await this.amend(run, repeated ?? { ...run, state: "returned" });
       throw error;
     }
-    await this.execute(lock, run);
-    if (!lock.signal.aborted) await this.save(lock, { ...run, state: "ended" });
+    const began = performance.now();
+    const outcome = await this.execute(lock, run);
+    await this.amend(run, withOutcome(run, outcome, Math.round(performance.now() - began)));
   }
 
   /** Runs the job until it ends or has reached its time limit. */
-  private async execute(lock: Lock, { due, missed }: LastRun): Promise<void> {
+  private async execute(lock: Lock, record: JobRecord): Promise<EndedRun["outcome"]> {
     const { work, maxRunMs } = this.job;
     const { logger } = this.locking;
+    const { due, missed, ended: previous, succeededDue: lastSucceededDue } = record;
     const facts = { job: lock.name, due };
-    const subject = `the job ${lock.name}, due at ${new Date(due).toISOString()},`;
+    const subject = this.subject(due);
     const limit = new AbortController();
     const { signal } = anyOf(lock.signal, limit.signal);
-    const runJob = async (): Promise<void> => {
+    const runJob = async (): Promise<EndedRun["outcome"]> => {
       try {
-        await work({ ...lock, signal, due, missed });
+        await work({ ...lock, signal, due, missed, previous, lastSucceededDue });
+        return signal.aborted ? "interrupted" : "succeeded";
       } catch (err) {
         // The error must not end the schedule, because the next run may well succeed.
-        if (isAbortOf(signal, err)) return;
-        if (signal.aborted) logger.warn({ err, ...facts }, `${subject} was interrupted and has thrown an error`);
-        else logger.error({ err, ...facts }, `${subject} has thrown an error; it runs again when it is next due`);
+        if (!signal.aborted)
+          logger.error({ err, ...facts }, `${subject} has thrown an error; it runs again when it is next due`);
+        else if (!isAbortOf(signal, err))
+          logger.warn({ err, ...facts }, `${subject} has thrown an error after its signal aborted`);
+        return signal.aborted ? "interrupted" : "failed";
       }
     };
+    // Log this at once, because work that ignores its signal may last until the process has exited.
+    const onAbort = (): void => {
+      const { reason } = lock.signal;
+      this.warnOfInterruption(due, hasCode(reason, "lost") ? "its lock was lost" : messageOf(reason));
+    };
+    lock.signal.addEventListener("abort", onAbort);
     this.runningDue = due;
     const running = runJob();
-    if (!(await atMost(maxRunMs, running, this.clock.timers))) {
+    const hasEnded = await atMost(maxRunMs, running, this.clock.timers);
+    lock.signal.removeEventListener("abort", onAbort);
+    if (!hasEnded) {
       const err = new QuorateError("lost", `${subject} has not ended within its maxRunMs of ${maxRunMs} ms`);
       limit.abort(err);
       logger.error({ err, ...facts }, `${err.message}; it runs again when it is next due`);
       await atMost(this.request.lockDelayMs, running, this.clock.timers);
     }
     this.runningDue = undefined;
+    return hasEnded ? running : "timedOut";
   }
 
-  /** Logs each further due time that passes while this client runs the job or waits for its lock, at most once a minute. */
+  /** Logs each further due time that passes while this client runs the job or waits for its lock. */
   private async warnWhileOverdue(signal: AbortSignal): Promise<void> {
-    const { logger, wait } = this.locking;
+    const { clock } = this;
     const { schedule } = this.job;
-    const { name } = this.request;
-    for (let due = schedule.next(this.clock.now()); !signal.aborted;) {
-      if (this.clock.now() < due) {
-        await pause(
-          Math.min(due - this.clock.now(), this.clock.mostPauseMs),
-          { signal, isBackground: true },
-          this.clock.timers,
-        );
+    for (let due = schedule.next(clock.now()); !signal.aborted;) {
+      if (clock.now() < due) {
+        await this.pauseTowards(due, { signal, isBackground: true });
         continue;
       }
-      const { runningDue } = this;
       // If the client neither runs the job nor has a place in the queue, there is an outage, which is logged elsewhere.
-      if ((runningDue !== undefined || wait.isBusy) && performance.now() - this.warnedAt >= REPEAT_MS) {
-        this.warnedAt = performance.now();
-        const reason =
-          runningDue === undefined
-            ? "this client is still waiting for its lock"
-            : `its run for ${new Date(runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
-        logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
-      }
-      due = schedule.next(this.clock.now());
+      if (this.runningDue !== undefined || this.locking.wait.isBusy) this.warnOfOverdue(due);
+      due = schedule.next(clock.now());
     }
+  }
+
+  /** Pauses until a time, but no longer than the clock may go unchecked. */
+  private pauseTowards(time: number, options: PauseOptions): Promise<void> {
+    const { clock } = this;
+    return pause(Math.max(0, Math.min(time - clock.now(), clock.mostPauseMs)), options, clock.timers);
+  }
+
+  /** Logs that a due time has passed without a run, at most once a minute. */
+  private warnOfOverdue(due: number): void {
+    if (performance.now() - this.warnedAt < REPEAT_MS) return;
+    this.warnedAt = performance.now();
+    const { name } = this.request;
+    const reason =
+      this.runningDue === undefined
+        ? "another client still holds its lock"
+        : `its run for ${new Date(this.runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
+    this.locking.logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
+  }
+
+  private warnOfInterruption(due: number, reason: string): void {
+    this.locking.logger.warn({ job: this.request.name, due }, `${this.subject(due)} was interrupted: ${reason}`);
+  }
+
+  private subject(due: number): string {
+    return `the job ${this.request.name}, due at ${new Date(due).toISOString()},`;
+  }
+
+  /** Whether there is something to do under the lock, if no run is in progress. */
+  private get hasWork(): boolean {
+    return this.isDue || this.isNewSchedule || (this.job.repeatInterrupted && this.last?.state === "claimed");
   }
 
   private get isDue(): boolean {
@@ -261,81 +353,86 @@ class Scheduler {
   private load(signal: AbortSignal): Promise<void> {
     return this.persist(signal, async () => {
       const [entry] = (await orAborted(this.locking.service.read(this.key), signal)).entries;
-      const stored = parse(this.key, entry?.value);
+      const stored = parseRecord(this.request.name, entry?.value);
+      // If the record has vanished, the store was emptied or restored, and the list may lack the job too.
+      if (stored === undefined && this.last !== undefined && this.listing === "done") this.listing = "missing";
       if (this.last === undefined || (stored !== undefined && stored.due >= this.last.due)) this.last = stored;
     });
   }
 
+  /** Enters the job in the list, unless it is there with this schedule. The job must run even if this user may not write that key. */
+  private async list(): Promise<void> {
+    if (this.listing === "done") return;
+    const { name } = this.request;
+    const key = listKey(name);
+    const entry: ListedJob = { name, schedule: this.job.schedule.given, since: this.joinedAt };
+    const enter = async (tx: Transaction): Promise<void> => {
+      const text = JSON.stringify(entry);
+      const beforeSince = text.slice(0, text.lastIndexOf(":"));
+      if ((await tx.get(key))?.startsWith(beforeSince) !== true) tx.put(key, text);
+    };
+    try {
+      await orAborted(new Writes(this.locking.service).transact(enter), this.leaving);
+      this.listing = "done";
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      if (error.code !== "refused" || this.listing === "refused") return;
+      this.listing = "refused";
+      const problem = `the job ${name} runs, but q.jobs does not list it until this client can write the key ${key}`;
+      this.locking.logger.warn({ job: name }, `${problem}: ${error.summary}`);
+    }
+  }
+
   /**
-   * Records a run. The transaction reads the key first, which makes the write conditional. A delayed attempt therefore cannot
-   * overwrite a later record.
+   * Writes the record under the lock. The transaction reads the key first, which makes the write conditional. A delayed attempt therefore
+   * cannot overwrite a later record.
    */
-  private async save(lock: Lock, run: LastRun): Promise<void> {
+  private async save(lock: Lock, record: JobRecord): Promise<void> {
     await this.persist(lock.signal, () =>
       lock.txn(async (tx) => {
         await tx.get(this.key);
-        tx.put(this.key, JSON.stringify(run));
+        tx.put(this.key, JSON.stringify(record));
       }),
     );
-    this.last = run;
+    this.last = record;
   }
 
-  /** Marks a run as one that has never begun, if it is still the last one on record. This needs no lock. */
-  private giveBack(run: LastRun): Promise<void> {
+  /** Records what has become of this client's own run, if that is still the last one on record. This needs no lock. */
+  private async amend(run: JobRecord, record: JobRecord): Promise<void> {
     const { service, stop } = this.locking;
-    return this.persist(stop, () =>
+    if (this.last === run) this.last = record;
+    await this.persist(stop, () =>
       new Writes(service).transact(async (tx) => {
-        const isLast = (await tx.get(this.key)) === JSON.stringify(run);
-        if (isLast) tx.put(this.key, JSON.stringify({ ...run, state: "returned" }));
+        const stored = parseRecord(this.request.name, await tx.get(this.key));
+        if (stored?.id === run.id) tx.put(this.key, JSON.stringify(record));
       }),
     );
   }
 
-  /** Retries a call after outages, conflicts and refusals, until `signal` aborts. */
+  /** Makes a call, and retries it after outages, conflicts and refusals, until `signal` aborts. */
   private async persist(signal: AbortSignal, call: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
         await call();
-        return this.refusals.succeeded();
+        this.job.outage.succeeded();
+        return this.refusals.record.succeeded();
       } catch (error) {
-        const isRefused = error instanceof QuorateError && error.code === "refused";
-        if (isRefused) this.refusals.failed(error);
-        else if (!hasCode(error, "unavailable", "conflict") || error instanceof NoCluster) throw error;
-        await pause(isRefused ? REFUSED_MS : RETRY_MS, { signal });
+        await this.pauseAfter(error, signal, "record");
       }
       signal.throwIfAborted();
     }
   }
-}
 
-/** Returns the first due time that has had no run. */
-function firstDue(last: LastRun | undefined, schedule: Schedule): number {
-  if (last === undefined) return 0;
-  return last.state === "returned" ? last.due : schedule.next(last.due);
-}
-
-/** Returns the record of the run that is due now. If several due times have passed, it is the latest. */
-function claim(last: LastRun | undefined, schedule: Schedule, now: number): LastRun {
-  const due = Math.max(firstDue(last, schedule), schedule.latest(now));
-  const between = last === undefined || last.due === due ? 0 : schedule.countBetween(last.due, due);
-  // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by now.
-  const owed = last?.state === "returned" ? last.missed + Number(last.due < due) : 0;
-  return { due, missed: between + owed, state: "claimed", id: crypto.randomUUID(), cron: schedule.cron };
-}
-
-/** Reads a record. A later release may add fields to it, so only the fields that this release uses are checked. */
-function parse(key: string, text: string | undefined): LastRun | undefined {
-  if (text === undefined) return undefined;
-  let problem = "does not contain the record of a scheduled run: delete it";
-  try {
-    const run: LastRun = JSON.parse(text);
-    const hasFields =
-      Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string";
-    // Do not advise deleting such a record, because the upgraded instances could then repeat a run.
-    if ((run.version ?? 1) !== 1) problem = "was written by a later release: upgrade Quorate on this instance";
-    else if (hasFields) return run;
-  } catch {
-    // The text is not a JSON object, which is reported like any other wrong value.
+  /**
+   * Logs an outage or a refusal, and pauses before the next attempt. Neither may end the schedule, because all instances meet the same
+   * problem, and nobody would be left once it is solved.
+   * @throws the error, unless it is one of those, a conflict over the record, or the loss of the lock.
+   */
+  private async pauseAfter(error: unknown, signal: AbortSignal, subject: "record" | "lock"): Promise<void> {
+    if (!(error instanceof QuorateError) || error instanceof NoCluster) throw error;
+    if (error.code === "refused") this.refusals[subject].failed(error);
+    else if (error.code === "unavailable") this.job.outage.failed(error);
+    else if (error.code !== (subject === "lock" ? "lost" : "conflict")) throw error;
+    await pause(error.code === "refused" ? REFUSED_MS : RETRY_MS, { signal });
   }
-  throw new QuorateError("refused", `${key} ${problem}`);
 }

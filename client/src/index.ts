@@ -11,6 +11,8 @@ export type { PostgresPool } from "@quorate/postgres";
 export { type Addresses, readAddresses } from "./addresses.ts";
 export { type ConnectionState } from "./connection-state.ts";
 export { type EveryOptions, type Run } from "./every.ts";
+export { type EndedRun, type StartedRun } from "./job-record.ts";
+export { type JobStatus } from "./job-status.ts";
 export { type Entry, type Keys } from "./keys.ts";
 export { type Lease, type LeaseOptions } from "./lease.ts";
 export { type LiveMap, type OnChange } from "./live-map.ts";

@@ -37,9 +37,8 @@ const ESCAPED = /^\.|[%/\0-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]+/g;
 
 /** Returns the key below which a lock's entries lie. */
 export function queueKey(name: string): string {
-  return (
-    LOCKS + name.replaceAll(ESCAPED, (text) => Buffer.from(text).toString("hex").toUpperCase().replaceAll(/../g, "%$&"))
-  );
+  const percent = (byte: number): string => `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
+  return LOCKS + name.replaceAll(ESCAPED, (text) => Array.from(new TextEncoder().encode(text), percent).join(""));
 }
 
 /** Returns the prefix of the entries of one lock, or of all locks whose names have a prefix. */

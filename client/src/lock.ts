@@ -54,7 +54,7 @@ export interface Lock {
    */
   readonly token: number;
   /**
-   * Aborts when the work should stop, because the lock is lost or the client is closing. The signal cannot abort while
+   * Aborts when the work should stop, because the lock is lost, or `close` will wait no longer for it. The signal cannot abort while
    * your code blocks the event loop, so make your writes with this lock's `put`, `delete` and `txn`.
    */
   readonly signal: AbortSignal;

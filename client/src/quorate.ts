@@ -32,6 +32,7 @@ import { type Clock, REAL_CLOCK, TEST_CLOCK } from "./clock.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import type { Link } from "./etcd/endpoints.ts";
 import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
+import { type JobStatus, jobStatus, listKey } from "./job-status.ts";
 import { Joins } from "./joins.ts";
 import { checkKey, checkKeys, type Entry, type Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
@@ -97,6 +98,8 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   useTimeline: true,
 };
 export const TIMEOUT_MS = 10_000;
+/** The part of `close`'s time that is kept for aborted work to stop and release its locks: this share, but at most this many milliseconds. */
+const STOPPING = { share: 1 / 5, mostMs: 3000 };
 
 /**
  * Creates a client. The connection is opened on the first call.
@@ -166,7 +169,12 @@ export class Quorate {
   /** Writes and lock calls that are still in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
   private readonly timeoutMs: number;
+  /** Aborts when `close` is called. Nothing new begins from then on. */
   private readonly closing = new AbortController();
+  /** Aborts when `close` asks the running work to stop, which may be later. */
+  private readonly stopping = new AbortController();
+  /** Whether a job pings the servers between its runs, to log an outage early. On PostgreSQL, the pings would be most of its statements. */
+  private readonly doJobsPing: boolean;
   private ended: Promise<void> | undefined;
   /** Whether `close` has stopped waiting. Until then, running work may still read and write. */
   private isDisconnected = false;
@@ -182,7 +190,8 @@ export class Quorate {
     this.spans = new Spans(addresses);
     this.clock = addresses?.protocol === "memory" ? TEST_CLOCK : REAL_CLOCK;
     this.defaultValue = addresses === undefined ? "" : processName();
-    setMaxListeners(0, this.closing.signal);
+    this.doJobsPing = addresses?.protocol !== "postgres";
+    setMaxListeners(0, this.closing.signal, this.stopping.signal);
     this.service = service;
     this.writes = new Writes(service);
     this.joins = new Joins(service, timeoutMs);
@@ -380,7 +389,10 @@ export class Quorate {
    */
   lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: ExclusiveOptions = {}): Promise<T> {
     return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) =>
-      this.campaign(`the election ${name}`, locking, (own) => lead(own, request, this.spans.term(work))),
+      // A leader never finishes by itself, so `close` does not wait before it asks it to stop.
+      this.observed(new Trouble(this.logger, `the election ${name}`), () =>
+        lead({ ...locking, stop: locking.wait.signal }, request, this.spans.term(work)),
+      ),
     );
   }
 
@@ -389,7 +401,7 @@ export class Quorate {
    * the lock `name`, so runs do not overlap. If a run throws, its error is logged, and the schedule goes on.
    *
    * If due times pass during an outage or a long run, only the latest is made up, and `run.missed` counts the others. An
-   * interrupted run is not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
+   * interrupted run is not repeated, unless you set `repeatInterrupted`. {@link jobs} shows the last run and its outcome.
    * @param schedule - Either a period in milliseconds, or `{ cron, timeZone }`. Periods begin at multiples of their length
    *   since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron schedule
    *   waits for its next due time.
@@ -410,10 +422,44 @@ export class Quorate {
       const { repeatInterrupted = false, maxRunMs = Infinity } = options;
       checkFlag("repeatInterrupted", repeatInterrupted);
       checkTimeout(maxRunMs, "maxRunMs");
-      const job = { schedule: await readSchedule(schedule), work: this.spans.run(work), repeatInterrupted, maxRunMs };
+      const outage = new Trouble(this.logger, `the job ${name}`);
+      const job = {
+        schedule: await readSchedule(schedule),
+        work: this.spans.run(work),
+        repeatInterrupted,
+        maxRunMs,
+        outage,
+      };
+      const stop = new Limit({ signal: options.signal }, { parent: locking.stop });
+      const run = (): Promise<void> => every({ ...locking, stop: stop.signal }, request, job);
       // A job outlasts the request or the transaction in which it was scheduled.
-      return detached(() => this.campaign(`the job ${name}`, locking, (own) => every(own, request, job)));
+      return detached(() => (this.doJobsPing ? this.observed(outage, run) : run())).finally(() => stop.end());
     });
+  }
+
+  /**
+   * Describes the jobs that any client has scheduled with {@link every}, sorted by name: each one's last run and its outcome, the run in
+   * progress, and the next due time. Pass a name for one job, or a prefix for several. A job stays listed when no instance runs it, until
+   * you delete the key `quorate.jobs/NAME`, in which the name is percent-encoded.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
+   *   safe to retry.
+   * @example
+   * for (const { name, lastRun, nextDue } of await q.jobs({ prefix: "" })) console.log(name, lastRun?.outcome, new Date(nextDue));
+   */
+  async jobs(names: Keys, options?: CallOptions): Promise<readonly JobStatus[]> {
+    checkKeys(names);
+    const { service } = this;
+    const describe = async (limit: Limit | undefined): Promise<readonly JobStatus[]> => {
+      const source = {
+        get: async (key: string) => (await service.read(key, undefined, limit)).entries[0]?.value,
+        isHeld: async (name: string) => (await service.locks(name, limit)).some(({ holders }) => holders.length > 0),
+      };
+      const keys = typeof names === "string" ? listKey(names) : { prefix: listKey(names.prefix) };
+      const { entries } = await service.read(keys, undefined, limit);
+      const jobs = await Promise.all(entries.map(({ key, value }) => jobStatus(key, value, source)));
+      return jobs.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    };
+    return this.track(this.request("jobs", options, describe));
   }
 
   /**
@@ -488,7 +534,7 @@ export class Quorate {
 
   /**
    * Calls `listener` with the connection state as soon as it is known, and again whenever it changes. While there are
-   * listeners, or `lead`, `every` or `discover` is running, the client pings the cluster every two seconds.
+   * listeners, or `lead` or `discover` is running, the client pings the cluster every two seconds.
    * @returns A function that removes the listener.
    * @example
    * q.onState((state) => console.log(state.error?.message ?? state.type));
@@ -500,11 +546,14 @@ export class Quorate {
   }
 
   /**
-   * Shuts the client down. Watches, leases and registrations end, and the signals of held locks abort. The client then
-   * waits for work that runs under locks and for pending reads and writes, and closes the connection.
+   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further lock is taken and no further run
+   * of a job begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the connection.
    *
-   * It waits for at most `timeoutMs`, which defaults to the client's. A lock whose work is still running then is not handed
-   * over. The client only stops renewing it, so it expires after its `ttlMs`, and its call rejects as `lost`.
+   * With `timeoutMs`, running work may finish: its signal aborts only when a fifth of that time is left, or three seconds if that is
+   * less. Without `timeoutMs`, all signals abort at once, and the client waits for at most its own `timeoutMs`.
+   *
+   * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires after its
+   * `ttlMs`, and its call rejects as `lost`.
    *
    * Later calls reject with a QuorateError `closed`.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
@@ -514,9 +563,12 @@ export class Quorate {
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, this.timeoutMs);
     if (this.ended === undefined) {
+      const drainMs =
+        options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.mostMs);
       // Set the promise before aborting, because abort listeners may call `close` again.
-      this.ended = Promise.resolve().then(() => this.end(timeoutMs));
+      this.ended = Promise.resolve().then(() => this.end(timeoutMs, drainMs));
       this.closing.abort(closed());
+      if (drainMs === 0) this.stopping.abort(this.closing.signal.reason);
       this.monitor.close();
     }
     await this.ended;
@@ -583,9 +635,9 @@ export class Quorate {
     checkFunction("work", work);
     checkCall(options, known);
     const request = lockRequest(name, options, this.defaultValue);
-    const { signal: stop } = this.closing;
-    stop.throwIfAborted();
-    const wait = new Limit(options, { parent: stop, lock: name, timers: this.clock.timers });
+    const { signal: stop } = this.stopping;
+    this.closing.signal.throwIfAborted();
+    const wait = new Limit(options, { parent: this.closing.signal, lock: name, timers: this.clock.timers });
     const { service, joins, logger, clock } = this;
     const isDisconnected = (): boolean => this.isDisconnected;
     try {
@@ -603,17 +655,16 @@ export class Quorate {
   }
 
   /**
-   * Runs an election or a scheduled job, whose signal also stops its work. Such a call outlasts any outage, so only the log
-   * can tell the user that the cluster is out of reach.
+   * Runs an election or a scheduled job. Such a call outlasts any outage, so only the log can tell the user that the cluster is out
+   * of reach.
    */
-  private async campaign<T>(activity: string, locking: Locking, run: (locking: Locking) => Promise<T>): Promise<T> {
-    const trouble = new Trouble(this.logger, activity);
+  private async observed<T>(trouble: Trouble, run: () => Promise<T>): Promise<T> {
     const stopObserving = this.monitor.observe((state) => {
       if (state.type === "connected") trouble.succeeded();
       else if (state.type === "disconnected" && state.error.code === "unavailable") trouble.failed(state.error);
     });
     try {
-      return await run({ ...locking, stop: locking.wait.signal });
+      return await run();
     } finally {
       stopObserving();
     }
@@ -624,17 +675,21 @@ export class Quorate {
     return call.finally(() => this.running.delete(call));
   }
 
-  private async end(timeoutMs: number): Promise<void> {
+  /** @param drainMs - The part of `timeoutMs` for which running work is left alone. */
+  private async end(timeoutMs: number, drainMs: number): Promise<void> {
     const endMs = performance.now() + timeoutMs;
+    const leftMs = (): number => Math.max(0, endMs - performance.now());
     for (const session of this.leases) void session.end();
+    if (drainMs > 0 && this.running.size > 0) await atMost(drainMs, Promise.allSettled(this.running));
+    this.stopping.abort(this.closing.signal.reason);
     // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
-    if (this.running.size > 0 && !(await atMost(timeoutMs, Promise.allSettled(this.running)))) {
+    if (this.running.size > 0 && !(await atMost(leftMs(), Promise.allSettled(this.running)))) {
       const consequence = "its locks are no longer renewed, and will expire";
       if (timeoutMs > 0)
         this.logger.warn(`close has stopped waiting for running work after ${timeoutMs} ms; ${consequence}`);
     }
     this.isDisconnected = true;
     // If the cluster is silent, the backend keeps trying to end its sessions for a moment. `close` does not wait for that.
-    await atMost(Math.max(0, endMs - performance.now()), this.service.close());
+    await atMost(leftMs(), this.service.close());
   }
 }

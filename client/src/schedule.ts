@@ -16,6 +16,8 @@ export interface CronSchedule {
 
 /** The times at which a job is due. All times are in milliseconds since 1970 UTC. */
 export interface Schedule {
+  /** The period or the cron schedule that the application has given, with its time zone filled in. */
+  readonly given: number | CronSchedule;
   /** The expression and its time zone, by which a leader notices that they have changed. A period has no such text. */
   readonly cron: string | undefined;
   /** Returns the first due time after `time`. */
@@ -50,6 +52,7 @@ export async function readSchedule(schedule: number | CronSchedule): Promise<Sch
   checkWholeNumber("periodMs", schedule, 1);
   const latest = (time: number): number => time - (time % schedule);
   return {
+    given: schedule,
     cron: undefined,
     next: (time) => latest(time) + schedule,
     latest,
@@ -77,6 +80,7 @@ async function cronSchedule(schedule: CronSchedule): Promise<Schedule> {
   const next = (time: number): number => times.nextRun(new Date(time))?.getTime() ?? Infinity;
   if (next(Date.now()) === Infinity) throw new RangeError(`the cron expression "${cron}" matches no date`);
   return {
+    given: { cron, timeZone },
     cron: `${cron.trim().split(/\s+/).join(" ")} ${timeZone}`,
     next,
     latest: (time) => times.previousRuns(1, new Date(time + 1))[0]!.getTime(),

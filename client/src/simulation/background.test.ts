@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { pause } from "@quorate/calls";
 import { simulate, type TestContext } from "quorate/testing";
 
-import type { CronSchedule } from "../index.ts";
+import type { CronSchedule, Run } from "../index.ts";
 import { RecordingLogger } from "../suites/logger.fixture.ts";
 
 const CALM = { seeds: 1, faults: [], nodes: 1 } as const;
@@ -94,6 +94,91 @@ test("after close has timed out, a leadership is neither handed over nor renewed
     const waitedMs = await next.lead("mailer", () => Date.now() - electedAt);
     // The TTL was rounded up to 9 s.
     assert.ok(waitedMs > 8500 && waitedMs < 11_000, `the next leader began after ${waitedMs} ms`);
+  }));
+
+test("close aborts running work when a fifth of its time is left, or three seconds", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const abortedAfter = async (timeoutMs: number | undefined): Promise<number> => {
+      const q = cluster.connect();
+      return q.lock("job", async ({ signal }) => {
+        const [aborted, startMs] = [once(signal, "abort"), Date.now()];
+        void q.close({ timeoutMs });
+        await aborted;
+        return Date.now() - startMs;
+      });
+    };
+    assert.deepEqual(
+      [await abortedAfter(undefined), await abortedAfter(5000), await abortedAfter(25_000)],
+      [0, 4000, 22_000],
+    );
+  }));
+
+test("the death of an instance that is not running a job does not delay that job", () =>
+  simulate({ ...CALM, seeds: 5 }, async ({ cluster, host }) => {
+    const dues: number[] = [];
+    let runner = "";
+    const instances = new Map(
+      ["a", "b", "c", "d"].map((name) => {
+        const work = ({ due }: Run): unknown => (dues.push(due), (runner = name), pause(1500));
+        return [name, host(name, () => cluster.connect().every("report", 2000, work))];
+      }),
+    );
+    await pause(ORIGIN + 4700 - Date.now());
+    while (instances.size > 1) {
+      const bystander = [...instances.keys()].find((name) => name !== runner)!;
+      instances.get(bystander)!.crash();
+      instances.delete(bystander);
+      await pause(4000);
+    }
+    assert.deepEqual(
+      dues.slice(-7).map((due) => (due - ORIGIN) / 1000),
+      [4, 6, 8, 10, 12, 14, 16],
+    );
+  }));
+
+test("after the death of the instance that runs a job, another reports the run and takes over", () =>
+  simulate(CALM, async ({ cluster, host }) => {
+    for (const [name, periodMs, repeatInterrupted, withinMs] of [
+      ["often", 1000, false, 12_000],
+      ["daily", 86_400_000, false, 21_000],
+      ["repeated", 86_400_000, true, 15_000],
+    ] as const) {
+      const options = { repeatInterrupted };
+      const dying = host(name, () => cluster.connect().every(name, periodMs, () => pause(1e6), options));
+      await pause(500);
+      const logger = new RecordingLogger();
+      const runs: Run[] = [];
+      void cluster.connect({ logger }).every(name, periodMs, (run) => runs.push(run), options);
+      await pause(5000);
+      dying.crash();
+      await pause(withinMs);
+      assert.equal(logger.lines.filter((line) => line.includes("was interrupted")).length, 1, name);
+      assert.equal(runs[0]?.previous?.outcome, name === "daily" ? undefined : "interrupted");
+    }
+  }));
+
+test("a job gets its turn although the application always has a call waiting for its lock", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const q = cluster.connect();
+    const signal = AbortSignal.timeout(30_000);
+    const use = async (): Promise<void> => {
+      while (!signal.aborted) await q.lock("invoices", () => pause(100));
+    };
+    let runs = 0;
+    await Promise.all([use(), use(), cluster.connect().every("invoices", 10_000, () => runs++, { signal })]);
+    assert.equal(runs, 3);
+  }));
+
+test("the next due time follows the schedule of the instance that started last", () =>
+  simulate(CALM, async (context) => {
+    const nextDue = async () => ((await context.cluster.connect().jobs("report"))[0]!.nextDue - ORIGIN) / 1000;
+    await deploy(context, 10_000, 3, 7);
+    assert.equal(await nextDue(), 10);
+    await deploy(context, 3_600_000, 8, 9);
+    assert.equal(await nextDue(), 3600);
+    await deploy(context, { cron: "*/5 * * * *" }, 13, 14);
+    await pause(400_000);
+    assert.equal(await nextDue(), 300);
   }));
 
 test("jobs that are due at the same time spread over the instances", () =>

@@ -104,6 +104,18 @@ export const BUGS: readonly PastBug[] = [
     symptom: /work began under/,
   },
   {
+    sentence: "close cuts a run off although it was given time",
+    edit: ["quorate.js", "drainMs === 0", "true"],
+    recipe: "deploying",
+    symptom: /close has cut off work/,
+  },
+  {
+    sentence: "a run that close has cut off is recorded as a success",
+    edit: ["every.js", '"interrupted" : "succeeded"', '"succeeded" : "succeeded"'],
+    recipe: "deploying",
+    symptom: /is reported as succeeded/,
+  },
+  {
     sentence: "a live map changes after it was closed",
     fixedIn: "da84e5b8",
     edit: ["live-map.js", "if (this.signal.aborted)\n", "if (false)\n"],

@@ -6,6 +6,7 @@ import { pause } from "@quorate/calls";
 import type { TestContext } from "quorate/testing";
 
 import type { LiveMap, Lock, Quorate, Run } from "../index.ts";
+import { deploying } from "./deployments.fixture.ts";
 import { Holders, type LockCall } from "./holders.fixture.ts";
 import {
   allReleased,
@@ -22,7 +23,7 @@ import {
 } from "./scenario.fixture.ts";
 import { breaking, sharing } from "./shared-lease.fixture.ts";
 
-export const RECIPES = { lock, semaphore, sharing, breaking, lead, every, register, live } satisfies Record<
+export const RECIPES = { lock, semaphore, sharing, breaking, lead, every, deploying, register, live } satisfies Record<
   string,
   Scenario
 >;

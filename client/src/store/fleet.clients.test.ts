@@ -11,7 +11,15 @@ import { until } from "@quorate/testkit/wait";
 
 import type { Quorate } from "../index.ts";
 import { serverAt } from "../suites/servers.fixture.ts";
-import { hold, isFree, sharedPostgres, type TestDatabase, untilWaiting, withHost } from "./postgres.fixture.ts";
+import {
+  behindProxy,
+  hold,
+  isFree,
+  sharedPostgres,
+  type TestDatabase,
+  untilWaiting,
+  withHost,
+} from "./postgres.fixture.ts";
 
 const start = sharedPostgres();
 const OWN =
@@ -70,6 +78,23 @@ test("one connection is enough for a client's locks, leases, watches and keys, a
   await untilWaiting(other, "job", 1);
   await Promise.all([other.put("flags/a", "on"), first.release(), waiting]);
   await until(() => flags.has("a") && server.log.includes("statement: LISTEN"));
+});
+
+test("an instance that does not run a job makes about one statement for each due time", async (t) => {
+  const { address, client, name, server, sql } = await start(t);
+  const dues: number[] = [];
+  const job = client().every("job", 1000, ({ due }) => (dues.push(due), pause(700)));
+  await until(() => dues.length > 0);
+  await sql(`CREATE ROLE ${name} LOGIN PASSWORD 'secret' IN ROLE app; ALTER ROLE ${name} SET log_statement = 'all'`);
+  // This instance's slow network keeps it from ever being the first to claim a run.
+  const remote = await behindProxy(t, address.replace("app:", `${name}:`), { delayMs: 150 });
+  const bystander = remote.client().every("job", 1000, () => {});
+  const statements = (): number => server.log.split("LOG:  statement:").length;
+  await until(() => dues.length > 4);
+  const before = statements();
+  await until(() => dues.length > 14);
+  assert.ok(statements() - before <= 14, `${statements() - before} statements for 10 due times`);
+  void Promise.all([job, bystander]);
 });
 
 test("a loop of locks and a loop of reads take turns on the connection", async (t) => {

@@ -8,6 +8,7 @@ import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { TcpProxy } from "@quorate/testkit/proxy";
 import { until } from "@quorate/testkit/wait";
+import { type Speed, Wire } from "@quorate/testkit/wire";
 import pg from "pg";
 
 import type { Lock, LockOptions, Quorate } from "../index.ts";
@@ -81,14 +82,18 @@ export function withHost(address: string, ...hosts: readonly string[]): string {
   return address.replace(new URL(address).host, hosts.join(","));
 }
 
-function proxyOf(address: string): Promise<TcpProxy> {
+function proxyOf(address: string, speed: Speed = {}): Promise<TcpProxy> {
   const { hostname, port } = new URL(address);
-  return TcpProxy.open({ host: hostname, port: Number(port) });
+  return TcpProxy.open({ host: hostname, port: Number(port) }, Object.assign(new Wire(), { speed }));
 }
 
 /** Puts a proxy in front of a database, until the test has ended. */
-export async function behindProxy(t: TestContext, address: string): Promise<Server & { readonly proxy: TcpProxy }> {
-  const proxy = await proxyOf(address);
+export async function behindProxy(
+  t: TestContext,
+  address: string,
+  speed?: Speed,
+): Promise<Server & { readonly proxy: TcpProxy }> {
+  const proxy = await proxyOf(address, speed);
   return { ...serverAt(t, withHost(address, proxy.address), () => proxy.close()), proxy };
 }
 

@@ -112,7 +112,7 @@ const CASES: Readonly<Record<string, Case>> = {
       const job = q.every(name, ONE_PERIOD_MS, work, { ...options, signal: stop.signal });
       await until(() => runs > 0);
       if (options.repeatInterrupted === true) {
-        await until(async () => (await q.get(`${name}.schedule/last-run`))?.includes("ended"));
+        await until(async () => (await q.jobs(name))[0]?.lastRun?.outcome === "succeeded");
       }
       const other = server.client().every(name, ONE_PERIOD_MS, work, { ...options, signal: stop.signal });
       // Wait long enough that the job would have run again by now, if its interrupted run were going to be repeated.
@@ -207,7 +207,10 @@ const CASES: Readonly<Record<string, Case>> = {
     await q.every("hanging", 20, work, { maxRunMs: 100, repeatInterrupted: true, signal: stop.signal });
     assert.ok(runs[0]!.signal.aborted && runs[1]!.due > runs[0]!.due);
     await assert.rejects(runs[0]!.put("late", ""), { code: "lost" });
-    assert.match(logger.lines.join("\n"), /^warn: the job hanging is overdue.*\nerror: .*maxRunMs of 100 ms[^\n]*$/);
+    assert.match(
+      logger.lines.join("\n"),
+      /^warn: the job hanging is overdue.*\nerror: .*maxRunMs of 100 ms.*\nwarn: .* was interrupted.*$/,
+    );
   },
 
   async "a run that has reached its maxRunMs keeps its lock for the lock-delay"({ client }) {
@@ -222,6 +225,124 @@ const CASES: Readonly<Record<string, Case>> = {
     };
     await q.every("slow", ONE_PERIOD_MS, work, { maxRunMs: 10, lockDelayMs: 10_000, signal: stop.signal });
     assert.equal(holders, 1);
+  },
+
+  async "close with a time lets holders and runs finish, but a leader steps down and nothing new begins"({ client }) {
+    const logger = new RecordingLogger();
+    const [q, other] = [client({ logger }), client()];
+    const finish = new AbortController();
+    let working = 0;
+    const work = async ({ name, signal, put }: Lock): Promise<boolean> => {
+      working++;
+      await once(finish.signal, "abort");
+      await put(`finished/${name}`, (await q.get("none")) ?? "");
+      return signal.aborted;
+    };
+    const leading = q.lead("drained-leader", ({ signal }) => (working++, once(signal, "abort")));
+    const calls = [
+      q.lock("drained-lock", work),
+      q.semaphore("drained-pool", 2, work),
+      q.every("drained-job", 20, work),
+    ];
+    const waiting = assert.rejects(q.lock("drained-lock", work), { code: "closed" });
+    await until(() => working === 4);
+    const closing = q.close({ timeoutMs: 60_000 });
+    await Promise.all([waiting, leading, assert.rejects(q.tryLock("drained-late", work), { code: "closed" })]);
+    await other.lead("drained-leader", () => {});
+    // A second call, as at the end of an `await using` block, does not cut the work off either.
+    const again = q.close();
+    finish.abort();
+    assert.deepEqual(await Promise.all([...calls, closing, again]), [false, false, undefined, undefined, undefined]);
+    assert.deepEqual([working, (await other.list({ prefix: "finished/" })).length], [4, 3]);
+    assert.equal((await other.jobs("drained-job"))[0]!.lastRun?.outcome, "succeeded");
+    assert.deepEqual(await other.locks({ prefix: "drained-" }), []);
+    assert.doesNotMatch(logger.lines.join(), /interrupted|stopped waiting/);
+  },
+
+  async "a run that close cuts off is logged, and the next run can tell"({ client }) {
+    for (const options of [{}, { timeoutMs: 1500 }]) {
+      const name = `cut-off-${options.timeoutMs}`;
+      const logger = new RecordingLogger();
+      const q = client({ logger });
+      const runs: Run[] = [];
+      const work = (run: Run): unknown => runs.push(run) === 2 && once(run.signal, "abort");
+      const job = q.every(name, 20, work, { value: "old" });
+      await until(() => runs.length === 2);
+      await Promise.all([q.close(options), job]);
+      assert.match(logger.lines.join(), /warn: the job cut-off-\w+, due at .*Z, was interrupted: .*closed/);
+      const next = client({ logger });
+      await next.every(name, 20, (run) => void (runs.push(run), next.close({ timeoutMs: 10_000 })));
+      const { previous, lastSucceededDue } = runs[2]!;
+      assert.deepEqual([previous?.outcome, previous?.due, previous?.instance], ["interrupted", runs[1]!.due, "old"]);
+      assert.equal(lastSucceededDue, runs[0]!.due);
+    }
+  },
+
+  async "jobs shows each job's last run, the run in progress and the next due time"({ client }) {
+    const [q, reader] = [client({ logger: new RecordingLogger() }), client()];
+    const stop = new AbortController();
+    const options = { signal: stop.signal, value: "web-1" };
+    const yearly = { cron: "0 4 1 1 *", timeZone: "UTC" };
+    let runs = 0;
+    const jobs = [
+      q.every("shown/good", ONE_PERIOD_MS, () => pause(20), options),
+      q.every(
+        "shown/bad",
+        20,
+        ({ signal }) => (++runs === 1 ? assert.fail("no paper") : once(signal, "abort")),
+        options,
+      ),
+      q.every("shown/slow", ONE_PERIOD_MS, ({ signal }) => once(signal, "abort"), { ...options, maxRunMs: 10 }),
+      q.every("shown/new", { cron: yearly.cron }, () => {}, options),
+    ];
+    const read = () => reader.jobs({ prefix: "shown/" });
+    const outcomes = async () => (await read()).map(({ name, lastRun }) => `${name} ${lastRun?.outcome}`).join();
+    const expected = "shown/bad failed,shown/good succeeded,shown/new undefined,shown/slow timedOut";
+    await until(async () => runs === 2 && (await outcomes()) === expected);
+    const [bad, good, fresh] = await read();
+    assert.deepEqual(
+      [bad!.running?.instance, bad!.nextDue - bad!.running!.due, bad!.lastSucceededDue],
+      ["web-1", 20, undefined],
+    );
+    const { startedAt, durationMs, ...lastRun } = good!.lastRun!;
+    assert.deepEqual(lastRun, { due: 0, outcome: "succeeded", instance: "web-1" });
+    assert.ok(startedAt <= Date.now() && durationMs! > 0);
+    assert.deepEqual(
+      [good!.schedule, good!.nextDue, good!.running, good!.lastSucceededDue],
+      [ONE_PERIOD_MS, ONE_PERIOD_MS, undefined, 0],
+    );
+    assert.deepEqual(
+      [fresh!.schedule, new Date(fresh!.nextDue).toISOString().slice(4)],
+      [yearly, "-01-01T04:00:00.000Z"],
+    );
+    stop.abort();
+    await Promise.all(jobs);
+    await reader.delete("quorate.jobs/shown%2Fgood");
+    assert.deepEqual(await reader.jobs("shown/good"), []);
+  },
+
+  async "a run whose instance has died is shown as interrupted, and the next instance logs it once"({ client }) {
+    const [dead, reader] = [client({ logger: new RecordingLogger() }), client()];
+    await new Promise(
+      (begun) => void dead.every("killed", ONE_PERIOD_MS, () => new Promise(() => begun(true)), { value: "web-1" }),
+    );
+    await dead.close({ timeoutMs: 0 });
+    assert.equal((await reader.jobs("killed"))[0]!.running?.instance, "web-1");
+    await reader.breakLock("killed");
+    const [{ running, lastRun } = assert.fail()] = await reader.jobs("killed");
+    assert.deepEqual([running, lastRun?.outcome, lastRun?.durationMs], [undefined, "interrupted", undefined]);
+    const logger = new RecordingLogger();
+    const stop = new AbortController();
+    const jobs = [0, 1].map(() =>
+      client({ logger }).every("killed", ONE_PERIOD_MS, () => assert.fail(), { signal: stop.signal }),
+    );
+    await until(async () => logger.lines.length > 0 && (await reader.locks("killed")).length === 0);
+    stop.abort();
+    await Promise.all(jobs);
+    assert.match(
+      logger.lines.join("\n"),
+      /^warn: the job killed, .* was interrupted: its instance "web-1" has died.*$/,
+    );
   },
 
   async "a job accepts the record of a later release"({ client }) {

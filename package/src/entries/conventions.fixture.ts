@@ -101,6 +101,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       register: (q, options) => q.register("a", "here", options),
       discover: (q, options) => q.discover("a", work, options),
       locks: (q, options) => q.locks("a", options),
+      jobs: (q, options) => q.jobs("a", options),
       breakLock: (q, options) => q.breakLock("a", options),
       members: (q, options) => q.members(options),
     },

@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 import { connect, type Quorate } from "quorate";
 import { schemaStatements } from "quorate/schema";
@@ -173,10 +174,37 @@ test("kv and lock work on PostgreSQL", async (t) => {
   assert.match(await quorate(`lock run backup -- ${job}`), /backup +exclusive.* is valid/s);
 });
 
+test("quorate jobs and the guide's health check notice a job that has failed, and one that is overdue", async () => {
+  const url = await server.addDatabase("jobs");
+  await using q = connect(url, { logger: { debug() {}, info() {}, warn() {}, error() {} } });
+  const code = blockWith("function jobProblems", "docs/guides/cron-job.md").replace(
+    /^console.*/m,
+    "const problems = await jobProblems();",
+  );
+  const problems = async () => (await runBlock<{ problems: string[] }>(code, { q })).problems;
+  void q.every("cleanup", 2 ** 50, () => {});
+  void q.every("yearly", { cron: "0 4 1 1 *" }, () => {});
+  await until(async () => (await q.jobs({ prefix: "" })).length === 2);
+  assert.deepEqual(await problems(), []);
+  void q.every("report", 2 ** 50, () => assert.fail("no paper"), { value: "web-1" });
+  await q.put(
+    "quorate.jobs/forgotten",
+    JSON.stringify({ name: "forgotten", schedule: 60_000, since: Date.now() - 180_000 }),
+  );
+  await until(async () => (await problems()).join() === "forgotten: overdue,report: failed");
+  const listed = await installed.succeeds(`${QUORATE} jobs --endpoints ${url}`);
+  assert.match(
+    listed,
+    /^forgotten +every 1 min +no run yet .* \(\d+ min \d+ s ago\)\nreport .*1970\S+ +failed +\d+ m?s +web-1 /m,
+  );
+  await installed.succeeds(`${QUORATE} kv del quorate.jobs/forgotten --endpoints ${url}`);
+  assert.deepEqual(JSON.parse(await installed.succeeds(`${QUORATE} jobs f --json --endpoints ${url}`)), []);
+});
+
 test("no command shows the password in an address", async () => {
   const url = (await server.addDatabase("hidden")).replace("secret", "hunter2");
   for (const words of [
-    ...["kv get a", "kv compact", "lock ls", "lock run a true", "status", "file get /a"].map(
+    ...["kv get a", "kv compact", "lock ls", "jobs", "lock run a true", "status", "file get /a"].map(
       (each) => `${each} --endpoints ${url}`,
     ),
     ...["kv get a", "status"].map((each) => `${each} --endpoints ${url.replace("postgres", "jdbc:postgresql")}`),
@@ -213,7 +241,7 @@ test("an application moves to a cluster with its keys, its schedule and its fenc
   const keys = await cluster.connect().list({ prefix: "" });
   assert.deepEqual(
     keys.map(({ key }) => key),
-    ["flags/a", "once.schedule/last-run"],
+    ["flags/a", "once.schedule/last-run", "quorate.jobs/once"],
   );
   assert.match((await installed.shell(node("report.ts", url, endpoints))).stderr, /a newer holder has written/);
   await server.sql(blocksOf(GUIDE).at(-1)!.code, "moving");

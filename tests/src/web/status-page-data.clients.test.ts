@@ -129,6 +129,35 @@ test("znodes are listed by their ACLs, and a login shows more", async () => {
   assert.equal(await page.getByText("of ann").count(), 0);
 });
 
+test("jobs have their last run and their next due time", async () => {
+  const stop = new AbortController();
+  const options = { value: "web-1", signal: stop.signal };
+  const logger = { debug() {}, info() {}, warn() {}, error() {} };
+  await using etcd = connect(addresses("etcd", 2), { logger });
+  await using zookeeper = connect(`${addresses("zookeeper", 3)}/app`, { logger });
+  const jobs = [etcd, zookeeper].flatMap((q) => [
+    q.every("billing/invoices", 86_400_000, () => assert.fail("no paper"), options),
+    q.every("import", 3_600_000, ({ signal }) => once(signal, "abort"), options),
+    q.every("report", { cron: "0 4 1 1 *", timeZone: "Europe/Berlin" }, () => {}, options),
+  ]);
+  await link("Jobs").click();
+  await page.locator("#jobs-zookeeper").getByText("No job has been scheduled").waitFor();
+  await page.getByLabel("chroot").fill("/app");
+  await page.keyboard.press("Enter");
+  for (const group of ["etcd", "zookeeper"]) {
+    for (const hasText of [
+      /billing.invoices every 1 d\s*failed after .* on web-1/,
+      /import.*running for .* on web-1/,
+      /report.*none yet\s*1 Jan/,
+    ])
+      await page.locator(`#jobs-${group} tr`, { hasText }).waitFor();
+  }
+  await checkLooks("jobs");
+  stop.abort();
+  await Promise.all(jobs);
+  await page.locator("#jobs-etcd tr", { hasText: /import.*was interrupted/ }).waitFor();
+});
+
 test("locks have their holders and waiters by name, and the charts have axes", async (t) => {
   await link("Locks").click();
   const ends: (() => void)[] = [];

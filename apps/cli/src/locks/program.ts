@@ -1,4 +1,4 @@
-/** The command lines of `quorate lock`, `elect` and `file`. */
+/** The command lines of `quorate lock`, `elect`, `jobs` and `file`. */
 
 import { type Command, InvalidArgumentError } from "commander";
 
@@ -27,6 +27,18 @@ Examples:
     .action(async (name, command, flags) =>
       onEnd(await (await import("./run.ts")).elect(name, command, flags, terminal)),
     );
+  overClient(
+    root.command("jobs [prefix]").description("list scheduled jobs with their last run and their next due time"),
+    "node addresses, host:port,…: etcd ports, or prefixed with zookeeper://; or postgres://…",
+  )
+    .addHelpText(
+      "after",
+      `
+Examples:
+  quorate jobs
+  quorate jobs --endpoints postgres://app@db1/shop --json`,
+    )
+    .action(async (prefix, flags) => onEnd(await (await import("./jobs.ts")).listJobs(prefix, flags, terminal)));
   addFile(root, terminal, onEnd);
 }
 

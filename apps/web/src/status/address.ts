@@ -4,7 +4,7 @@
 
 export interface StatusRoute {
   /**
-   * The open tab: "" for the overview, `locks`, or the name of a replication group that holds keys or
+   * The open tab: "" for the overview, `locks`, `jobs`, or the name of a replication group that holds keys or
    * znodes.
    */
   readonly tab: string;

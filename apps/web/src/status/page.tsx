@@ -9,6 +9,7 @@ import { Browser } from "./browser.tsx";
 import { NO_CREDENTIALS, SignedIn } from "./credentials.ts";
 import { duration } from "./format.ts";
 import { History } from "./history.tsx";
+import { Jobs } from "./jobs.tsx";
 import { Locks } from "./locks.tsx";
 import { Members } from "./members.tsx";
 import { Monitor } from "./monitor.ts";
@@ -79,6 +80,7 @@ function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
     tabs.set(group, isEtcd(group) ? "Keys" : "Znodes");
   }
   if (groups.some(hasLocks)) tabs.set("locks", "Locks");
+  if (groups.some(isStore)) tabs.set("jobs", "Jobs");
   return tabs;
 }
 
@@ -86,6 +88,7 @@ function contentOf(place: StatusRoute, monitor: Monitor, cluster: ClusterStatus)
   const { groups } = monitor;
   const names = groups.map(({ name }) => name);
   if (place.tab === "locks") return <Locks groups={names.filter(hasLocks)} />;
+  if (place.tab === "jobs") return names.filter(isStore).map((group) => <Jobs key={group} group={group} />);
   if (place.tab !== "") return <Browser key={place.tab} place={place} />;
   return (
     <>

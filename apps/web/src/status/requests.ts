@@ -53,10 +53,7 @@ export async function post<T>(
   }
 }
 
-/**
- * Repeats a request while the page is visible, and returns the latest answer. It returns undefined until the first
- * answer arrives.
- */
+/** Repeats a request while the page is visible, as {@link useRepeated} does. */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- The caller knows the response at its path.
 export function usePolled<T>(
   path: string,
@@ -64,15 +61,26 @@ export function usePolled<T>(
   headers: RequestHeaders,
   pauseMs: number,
 ): Answer<T> | undefined {
-  const request = JSON.stringify([path, body, headers]);
+  const load = (signal: AbortSignal) => post<T>(path, body, headers, undefined, signal);
+  return useRepeated(JSON.stringify([path, body, headers]), load, pauseMs);
+}
+
+/**
+ * Calls `load` again and again while the page is visible, and returns the latest answer. It returns undefined until the first answer
+ * arrives.
+ * @param request - A text that changes whenever `load` would ask for something else.
+ */
+export function useRepeated<T>(
+  request: string,
+  load: (signal: AbortSignal) => Promise<Answer<T>>,
+  pauseMs: number,
+): Answer<T> | undefined {
   const [latest, setLatest] = useState<{ readonly request: string; readonly answer: Answer<T> }>();
   useEffect(() => {
     let isCurrent = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
-      const answer = document.hidden
-        ? undefined
-        : await post<T>(path, body, headers, undefined, AbortSignal.timeout(TIMEOUT_MS));
+      const answer = document.hidden ? undefined : await load(AbortSignal.timeout(TIMEOUT_MS));
       if (!isCurrent) return;
       if (answer !== undefined) setLatest({ request, answer });
       // Stop polling after `forbidden`. Only a different token can change that answer, and entering one restarts the

@@ -1,0 +1,54 @@
+/** `quorate jobs`. */
+
+import { connect, type JobStatus } from "@quorate/client";
+import { scheduleText } from "@quorate/client/jobs";
+
+import { type ClientFlags, targetOf } from "../cluster/target.ts";
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { type Cell, table } from "../terminal/table.ts";
+import type { Terminal } from "../terminal/terminal.ts";
+import { duration } from "../terminal/units.ts";
+import { TIMEOUT_MS } from "./named-lock.ts";
+
+const COLUMNS = ["JOB", "SCHEDULE", "LAST DUE", "OUTCOME", "DURATION", "INSTANCE", "NEXT DUE"].map((title) => ({
+  title,
+}));
+
+export async function listJobs(prefix: string = "", flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
+  const { protocol, url, options } = targetOf(flags);
+  if (protocol === "chubby") throw new CliError({ code: "usage", reason: "Chubby has no scheduled jobs" });
+  await using q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
+  const jobs = await q.jobs({ prefix });
+  terminal.write(
+    flags.json === true ? `${JSON.stringify(jobs)}\n` : table(COLUMNS, jobs.flatMap(rowsOf), terminal.paint),
+  );
+  return EXIT.fine;
+}
+
+/** Returns a row with the job's last run, and a second one if a run is in progress. */
+function rowsOf({ name, schedule, nextDue, lastRun, running }: JobStatus): readonly (readonly Cell[])[] {
+  const runs: (readonly Cell[])[] = [];
+  if (lastRun !== undefined) {
+    const { due, outcome, durationMs, instance } = lastRun;
+    const result: Cell = outcome === "succeeded" ? outcome : { text: outcome, colour: "red" };
+    runs.push([timeOf(due), result, durationMs === undefined ? "" : duration(durationMs), printable(instance)]);
+  }
+  if (running !== undefined) {
+    const { due, startedAt, instance } = running;
+    runs.push([timeOf(due), "running", duration(Math.max(0, Date.now() - startedAt)), printable(instance)]);
+  }
+  const lateMs = Date.now() - nextDue;
+  const next: Cell =
+    lateMs < 1000 ? timeOf(nextDue) : { text: `${timeOf(nextDue)} (${duration(lateMs)} ago)`, colour: "red" };
+  const [first = ["", "no run yet", "", ""], second] = runs;
+  return [[printable(name), scheduleText(schedule), ...first, next], ...(second ? [["", "", ...second]] : [])];
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString().replace(".000Z", "Z");
+}
+
+/** Escapes control characters, with which another client's text could command the terminal. */
+function printable(text: string): string {
+  return JSON.stringify(text.slice(0, 100)).slice(1, -1);
+}

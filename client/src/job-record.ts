@@ -1,0 +1,111 @@
+/**
+ * The record of a scheduled job's last run, which is the JSON in the key `NAME.schedule/last-run`. It decides which due times are still
+ * owed, and shows how the runs have ended. Instances of different releases share it, so fields may only be added.
+ */
+
+import { QuorateError } from "@quorate/calls";
+
+import type { Schedule } from "./schedule.ts";
+
+/** A run of a job that has begun. Times are in milliseconds since 1970 UTC. */
+export interface StartedRun {
+  /** The time for which the run was scheduled. */
+  readonly due: number;
+  /** When the run began, on its instance's clock. */
+  readonly startedAt: number;
+  /** The `value` option of the instance, which by default names its host and process, as in `web-1 pid 4242`. */
+  readonly instance: string;
+}
+
+/** A run of a job that is over. */
+export interface EndedRun extends StartedRun {
+  /**
+   * - `succeeded`: the function has returned.
+   * - `failed`: it has thrown an error.
+   * - `timedOut`: it has reached its `maxRunMs`.
+   * - `interrupted`: its process died, or its signal aborted, before it had returned. It may have done any part of its work, or all.
+   */
+  readonly outcome: "succeeded" | "failed" | "timedOut" | "interrupted";
+  /** How long the run took. It is missing if the instance could not record the end. */
+  readonly durationMs?: number | undefined;
+}
+
+/** Until a cron schedule has had a run, `due` is the time at which the schedule began. */
+export interface JobRecord extends Partial<StartedRun> {
+  /** The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise it. */
+  readonly version?: number;
+  readonly due: number;
+  readonly missed: number;
+  /** A run that is still `claimed` under a later holder was interrupted. One that is `returned` has never begun. */
+  readonly state: "claimed" | "ended" | "returned";
+  /** Whether the interruption of a `claimed` run has been reported. It is no state of its own, because the run may still be repeated. */
+  readonly isInterrupted?: boolean;
+  /** A random id, by which a client recognises its own record. */
+  readonly id?: string;
+  /** The cron schedule that the record belongs to, or undefined for a period. */
+  readonly cron?: string | undefined;
+  /** The latest run that is over. Each record passes it on until its own run has ended. */
+  readonly ended?: EndedRun | undefined;
+  /** The due time of the latest run that has succeeded. */
+  readonly succeededDue?: number | undefined;
+}
+
+export function recordKey(name: string): string {
+  return `${name}.schedule/last-run`;
+}
+
+/** Whether the record shows a run in progress. Only the job's lock tells whether its instance is still alive. */
+export function isUnfinished(record: JobRecord | undefined): boolean {
+  return record?.state === "claimed" && record.isInterrupted !== true;
+}
+
+/** Returns the first due time that has had no run. */
+export function firstDue(last: JobRecord | undefined, schedule: Schedule): number {
+  if (last === undefined) return 0;
+  return last.state === "returned" ? last.due : schedule.next(last.due);
+}
+
+/** Returns the run that is due now. If several due times have passed, it is the latest. */
+export function dueRun(
+  last: JobRecord | undefined,
+  schedule: Schedule,
+  now: number,
+): Pick<JobRecord, "due" | "missed"> {
+  const due = Math.max(firstDue(last, schedule), schedule.latest(now));
+  const between = last === undefined || last.due === due ? 0 : schedule.countBetween(last.due, due);
+  // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by now.
+  const owed = last?.state === "returned" ? last.missed + Number(last.due < due) : 0;
+  return { due, missed: between + owed };
+}
+
+/** Returns the run of a `claimed` record. An earlier release has recorded neither its start nor its instance. */
+export function startedRun({ due, startedAt = due, instance = "" }: JobRecord): StartedRun {
+  return { due, startedAt, instance };
+}
+
+/** Returns a `claimed` record after its run has ended. */
+export function withOutcome(record: JobRecord, outcome: EndedRun["outcome"], durationMs?: number): JobRecord {
+  const ended = { ...startedRun(record), outcome, durationMs };
+  if (outcome === "interrupted") return { ...record, ended, isInterrupted: true };
+  return { ...record, ended, state: "ended", succeededDue: outcome === "succeeded" ? record.due : record.succeededDue };
+}
+
+/**
+ * Reads a record. A later release may add fields to it, so only the fields that decide the schedule are checked.
+ * @throws QuorateError `refused` if the text is no record of this format.
+ */
+export function parseRecord(name: string, text: string | undefined): JobRecord | undefined {
+  if (text === undefined) return undefined;
+  let problem = "does not contain the record of a scheduled run: delete it";
+  try {
+    const run: JobRecord = JSON.parse(text);
+    const hasFields =
+      Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string";
+    // Do not advise deleting such a record, because the upgraded instances could then repeat a run.
+    if ((run.version ?? 1) !== 1) problem = "was written by a later release: upgrade Quorate on this instance";
+    else if (hasFields) return run;
+  } catch {
+    // The text is not a JSON object, which is reported like any other wrong value.
+  }
+  throw new QuorateError("refused", `${recordKey(name)} ${problem}`);
+}
