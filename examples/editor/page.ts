@@ -63,10 +63,17 @@ function openEditor({ user, access }: Grant) {
   const provider = new HocuspocusProvider({
     url: `${location.origin.replace("http", "ws")}/documents`,
     name: note,
-    onAuthenticationFailed: () => location.reload(),
+    onAuthenticationFailed({ reason }) {
+      // Any other refusal means that the login has ended.
+      if (reason !== "the document was deleted") return location.reload();
+      isDeleted = true;
+      editor.setEditable(false);
+      $("#status").textContent = "Deleted";
+    },
   });
-  let isConnected = false;
+  let [isConnected, isDeleted] = [false, false];
   const showStatus = () => {
+    if (isDeleted) return;
     const connected = provider.hasUnsyncedChanges ? "Saving…" : "Saved";
     $("#status").textContent = isConnected ? (access === "write" ? connected : "Read only") : "Offline";
   };
@@ -145,6 +152,9 @@ on("#login", "submit", async () => {
   location.reload();
 });
 on("#logout", "click", () => call("DELETE", "/api/login").then(() => location.reload()));
+on("#delete", "click", async () => {
+  if (confirm("Delete this note and its history?")) await call("POST", "/api/delete", { note });
+});
 on("#words", "input", showNotes);
 on("#keep", "submit", async () => {
   const label = find("#keep input", HTMLInputElement);

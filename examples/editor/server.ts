@@ -69,6 +69,10 @@ app.post("/api/restore", async ({ body }, response) => {
   await documents.restore(body.note, body.version);
   response.json({});
 });
+app.post("/api/delete", async ({ body }, response) => {
+  await documents.delete(body.note);
+  response.json({});
+});
 
 const server = createServer(app);
 documents.mount(server);

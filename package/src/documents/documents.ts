@@ -196,8 +196,9 @@ export class Documents {
   }
 
   /**
-   * Empties a document, including the replicas that clients hold, and removes its versions.
-   * It resolves when the `change` hook has stored the deletion. If there is no such document, it does nothing.
+   * Deletes a document with its versions. Its clients are emptied and refused with the reason "the document was deleted", and it takes no
+   * edits until {@link replace} or `content().write` creates it again. That also holds for a document that had no content yet.
+   * It resolves when the `change` hook has stored the deletion.
    * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
    *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
    *   `refused` if the `load` hook fails.

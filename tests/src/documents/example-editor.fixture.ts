@@ -88,6 +88,25 @@ export async function useExample(t: TestContext, application: Application): Prom
     await bob.click("#restore");
     await shows(`Untitled${title}|${line}`, ann, bob, guest);
   });
+  await t.test("a deleted note stays deleted, although Tiptap fills it by itself and one tab was away", async () => {
+    const [url, plan] = [`http://${host}:3000`, "?note=plan"];
+    const [here, there, away] = await Promise.all(
+      [0, 2, 1].map((at) => logIn(browser, `http://${host}:${3000 + at}/${plan}`, "bob")),
+    );
+    await application.kill("n1");
+    await away!.click("#editor p");
+    await away!.keyboard.type("offline");
+    await here!.on("dialog", (dialog) => void dialog.accept()).click("#delete");
+    await start(1);
+    for (const page of [here!, there!, away!]) {
+      await page.getByText("Deleted").waitFor();
+      // Any transaction makes Tiptap write its empty paragraph, also the one for a caret that has gone.
+      await page.evaluate(`document.querySelector("#editor .tiptap").editor.commands.insertContent("back")`);
+    }
+    await there!.reload();
+    await there!.getByText("Deleted").waitFor();
+    assert.equal((await here!.request.get(`${url}/documents/plan`)).status(), 404);
+  });
   await t.test("logging out ends the access of an editor at another node", async () => {
     const other = await open("ann", 2);
     await ann.click("#logout");

@@ -65,7 +65,10 @@ export async function startInstance(t: TestContext, options: DocumentsOptions): 
     };
     atEnd(t, close);
     const stored = () => until(() => provider.isSynced && !provider.hasUnsyncedChanges);
-    await stored();
+    let refusal: string | undefined;
+    provider.on("authenticationFailed", ({ reason }: { reason: string }) => (refusal = reason));
+    await until(() => refusal !== undefined || (provider.isSynced && !provider.hasUnsyncedChanges));
+    if (refusal !== undefined) throw new Error(refusal);
     const text = doc.getText("text");
     const shows = (wanted: string) =>
       until("an editor shows the text", () => (assert.equal(text.toJSON(), wanted), true));

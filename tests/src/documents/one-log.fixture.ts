@@ -10,6 +10,7 @@ import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/wait";
 import { DocumentClient } from "quorate/documents";
 import type { DocumentChange, DocumentsOptions } from "quorate/node";
+import * as Y from "yjs";
 
 import { type Instance, startInstance } from "./instance.fixture.ts";
 
@@ -134,7 +135,7 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     }
   },
 
-  async "a deleted document stays deleted, and its removed row is not written again"(deploy) {
+  async "a deleted document refuses its editors, and gets no row, until the application creates it again"(deploy) {
     const rows = new Map<string, Uint8Array>();
     const hooks: DocumentsOptions = {
       load: ({ document }) => rows.get(document),
@@ -144,16 +145,21 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     await a.documents.replace("page", { text: "secret" });
     const [reader, away] = [await b.open("page"), await b.open("page")];
     away.close();
+    away.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
+    const refused = new Promise((resolve) => reader.provider.on("authenticationFailed", resolve));
     await a.documents.delete("page");
     rows.delete("page");
-    await reader.shows("");
+    assert.deepEqual([await refused, reader.text.toJSON()], [{ reason: "the document was deleted" }, ""]);
     reader.close();
-    const [next] = await deploy(hooks);
-    await (await next.open("page", { doc: away.doc })).shows("");
+    const [next, other] = await deploy(hooks);
+    await assert.rejects(next.open("page", { doc: away.doc }), /the document was deleted/);
     assert.deepEqual(
-      [await next.content.text("page"), await next.documents.undelivered(), rows.size],
-      [undefined, [], 0],
+      [away.text.toJSON(), await next.content.text("page"), await next.documents.undelivered(), rows.size],
+      ["", undefined, [], 0],
     );
+    await other.content.write("page", { text: "new" });
+    await (await next.open("page", { doc: away.doc })).type("!");
+    assert.equal(await other.content.text("page", { root: "text" }), "new!");
   },
 
   async "versions and their authors outlast a deployment, also those of a large document"(deploy) {

@@ -136,12 +136,13 @@ export class DocumentContent {
   }
 
   /**
-   * Merges a Yjs update of at most 100 MiB, and creates the document if necessary. Resolves when a majority of the nodes has
+   * Merges a Yjs update of at most 100 MiB, and creates the document unless it was deleted. Resolves when a majority of the nodes has
    * stored it.
    * @returns `isWaiting` if parts of it are not shown until earlier edits arrive, on which they depend.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the update may have been
    *   stored, or may still be stored later. It is safe to retry, because an update has no effect the second time.
-   * @throws QuorateError `refused` if the token does not allow writing, or the update is invalid or exceeds a limit.
+   * @throws QuorateError `refused` if the token does not allow writing, the document was deleted, or the update is invalid or
+   *   exceeds a limit.
    * @example
    * await content.apply("notes", Y.encodeStateAsUpdate(doc));
    */
@@ -152,7 +153,7 @@ export class DocumentContent {
   }
 
   /**
-   * Gives the document this content, which has the form that {@link json} returns, and creates the document if necessary.
+   * Gives the document this content, which has the form that {@link json} returns, and creates the document, even if it was deleted.
    * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
    * To change what you have read, use {@link edit}, because `write` would remove what others have typed since.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
@@ -175,7 +176,7 @@ export class DocumentContent {
    * stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
    * @typeParam T - The form that you expect. It is not checked.
    * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return it.
-   * @throws QuorateError like {@link write}. If `change` throws, nothing is written, and its error reaches you unchanged.
+   * @throws QuorateError like {@link write}, and `refused` if the document was deleted. If `change` throws, nothing is written, and its error reaches you unchanged.
    * @example
    * await content.edit("notes", (json) => ({ ...json, title: "Menu" }));
    */

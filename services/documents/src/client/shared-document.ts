@@ -78,7 +78,7 @@ const CLOSE_MS = 10_000;
  * - `offline`: no node answers, and edits are kept until one does.
  * - `loading`: the client is connected, but the local replica may be incomplete.
  * - `open`: the local replica has everything that the cluster has stored.
- * - `refused`: the token does not allow the document, or an edit cannot be stored.
+ * - `refused`: the token does not allow the document, the document was deleted, or an edit cannot be stored.
  * - `closed`: {@link SharedDocument.close} has been called.
  */
 export type DocumentStatus = "offline" | "loading" | "open" | "refused" | "closed";

@@ -116,10 +116,9 @@ test("a restore does not bring back text that another node has deleted, also if 
   const { before, submit, restore, stored } = await withVersion(t);
   const editor = new Y.Doc();
   editor.getText("text").insert(0, "new");
-  const edit = { name: "a", schema: 0, isFirst: true, update: Y.encodeStateAsUpdate(editor) };
   before.push(() => {
     submit({ type: "delete", name: "a" });
-    submit({ type: "edit", ...edit });
+    submit({ type: "replace", name: "a", restores: 1, update: Y.encodeStateAsUpdate(editor) });
   });
   const { type } = await restore();
   assert.equal(stored(), "new");

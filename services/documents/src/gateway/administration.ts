@@ -149,7 +149,7 @@ export class Administration {
     this.replaceBy(name, wanted, reply);
   }
 
-  /** Deletes a document, and waits until the `change` hook has stored that. A missing document is refused, unless `mayBeMissing` is set. */
+  /** Deletes a document, and waits until the `change` hook has stored that. A name that was never used is refused, unless `mayBeMissing` is set. */
   delete(name: string, { mayBeMissing = false }: { mayBeMissing?: boolean } = {}): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginDelete(name, resolve, mayBeMissing));
   }
@@ -158,7 +158,10 @@ export class Administration {
   beginDelete(name: string, reply: Reply, mayBeMissing: boolean = false): void {
     this.options.loading.prepareLatest(name, this.options.context, (hindrance) => {
       if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
-      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply, mayBeMissing), mayBeMissing);
+      // A deletion may be repeated, to wait for the `change` hook again or to renew its context.
+      const isKnown = this.documents.documents.get(name)?.exists === true || this.documents.isDeleted(name);
+      if (!isKnown && !mayBeMissing) return reply({ type: "refused", reason: `there is no document ${name}` });
+      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply, mayBeMissing));
     });
   }
 
@@ -227,13 +230,12 @@ export class Administration {
    * Executes a command and waits until the application has stored its effect.
    * @param again - Starts over, if the command was based on a state that the document no longer has.
    */
-  private overwrite(command: Overwrite, reply: Reply, again: () => void, mayBeMissing = false): void {
+  private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
     const { name } = command;
     this.log.execute(this.withContext(command), (outcome) => {
       if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
-      if (mayBeMissing && isRefused(outcome, "notFound")) return reply({ type: "done", value: undefined });
       if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
-        return this.overwrite({ type: "deleteDamaged", name }, reply, again, mayBeMissing);
+        return this.overwrite({ type: "deleteDamaged", name }, reply, again);
       }
       this.replyWhenStored(name, command.type === "replace" ? "replaced" : "deleted", answerOf(outcome), reply);
     });

@@ -4,6 +4,7 @@
  * its own token.
  */
 
+import { erasureOf } from "@quorate/crdt/document";
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
@@ -15,9 +16,10 @@ import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
 import { EarlyMessages } from "../rooms/stateless.ts";
+import { DELETED } from "../state/document-store.ts";
 import type { Revocations } from "../state/revocations.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
-import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
+import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS, SYNC, syncMessage } from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 
 /** What a client sends in its HTTP upgrade request. */
@@ -290,7 +292,8 @@ export class Connection {
 
   private begin(name: string, address: string, permission: Granted, token: string): void {
     const { socket, rooms, editing, schema, clock } = this.options;
-    const prefix = address === "" ? new Uint8Array(0) : addressOf(address);
+    if (editing.isDeleted(name)) return this.refuseDeleted(address, erasureOf(editing.read(name)));
+    const prefix = prefixOf(address);
     const scope = permission.canWrite ? "read-write" : "readonly";
     if (address !== "") socket.send([authMessage(AUTH.granted, scope)], prefix);
     const isLate = this.forget(address);
@@ -318,6 +321,7 @@ export class Connection {
       },
       onSyncStep2Sent: (bytes) => this.limit(bytes / SYNC_STEP2_COST_DIVISOR),
       onInvalid: (reason) => this.refuse(address, reason, CLOSE.malformed),
+      onDeleted: (erasure) => this.refuseDeleted(address, erasure),
     });
     this.sessions.set(address, session);
     this.tokens.set(session, token);
@@ -339,6 +343,12 @@ export class Connection {
     socket.send([authMessage(AUTH.denied, reason)], addressOf(address));
   }
 
+  /** Tells a client that its document was deleted. It first gets the `erasure`, so that its replica and its local storage are emptied too. */
+  private refuseDeleted(address: string, erasure: Uint8Array): void {
+    this.options.socket.send([syncMessage(SYNC.update, erasure)], prefixOf(address));
+    this.refuse(address, DELETED, CLOSE.deleted);
+  }
+
   private leave(address: string): void {
     const session = this.sessions.get(address);
     if (session === undefined) return;
@@ -353,4 +363,9 @@ export class Connection {
     onError(error);
     socket.close(CLOSE.tryLater, "this node has failed to serve the document");
   }
+}
+
+/** Returns the bytes that start each message for an address. A y-websocket client's messages have none. */
+function prefixOf(address: string): Uint8Array {
+  return address === "" ? new Uint8Array(0) : addressOf(address);
 }

@@ -22,7 +22,7 @@ import type { DocumentStats } from "./metrics.ts";
 
 export interface GatewayOptions
   extends
-    RoomsOptions,
+    Omit<RoomsOptions, "documents">,
     HookCallsOptions,
     AdmissionOptions,
     ChangeFeedOptions,

@@ -18,7 +18,7 @@ import type { DocumentGateway } from "../gateway/gateway.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { Edit } from "../state/commands.ts";
-import type { DocumentStore } from "../state/document-store.ts";
+import { DELETED, type DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import { type Hindrance, unreached } from "../storage/loading.ts";
@@ -167,7 +167,7 @@ export class ContentRequests {
     while (this.waiting !== undefined) {
       if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
       const update = changeTo(content, this.documents.read(name).encode());
-      if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
+      if (!editing.isDeleted(name) && editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
       const outcome = await new Promise<EditOutcome | undefined>((reply) =>
         editing.write(editOf(request, update), reply),
       );
@@ -196,7 +196,7 @@ export class ContentRequests {
     const { documents } = this;
     const document = documents.documents.get(name);
     const form = query.get("as") ?? "update";
-    // A missing document can be edited too. If it was deleted, new values must follow its tombstones to be visible.
+    // A missing document can be edited too. The edit of a deleted one is refused only when it is written.
     if (form === "editable" && !query.has("version")) {
       return document?.isUnloaded === true ? unloaded() : FORMS[form]!(documents.read(name), undefined);
     }
@@ -213,6 +213,7 @@ export class ContentRequests {
     const [{ name }, { editing }] = [request, this.gateway];
     // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
+    if (editing.isDeleted(name)) return refusal("refused", `${DELETED}: create it again with write or replace`);
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
     return answerOf(await new Promise<EditOutcome>((reply) => editing.store(editOf(request, update), reply)));
   }

@@ -89,13 +89,16 @@ test("what was read can be written to a log that lacks those edits", async (t) =
   assert.equal(await one.content.text("page"), "the budget approved");
 });
 
-test("an edit creates a document, also after it was deleted", async (t) => {
+test("an edit creates a new document, but only a write creates a deleted one again", async (t) => {
   const [{ content, server }, doc] = [await start(t), new Y.Doc()];
   // A value of the highest client id wins against every concurrent one, even after it was deleted.
   doc.clientID = 2 ** 32 - 1;
   doc.getMap("meta").set("title", "old");
   await content.apply("deleted", Y.encodeStateAsUpdate(doc));
-  await server.administration.delete("deleted");
+  const deleteMeanwhile = async () => (await server.administration.delete("deleted"), { meta: { title: "late" } });
+  await assert.rejects(content.edit("deleted", deleteMeanwhile), { code: "refused", message: /was deleted/ });
+  assert.equal(await content.json("deleted"), undefined);
+  await content.write("deleted", {});
   for (const name of ["new", "deleted"]) {
     await content.edit(name, (json) => ({ meta: { title: JSON.stringify(json) } }));
     assert.deepEqual(await content.json(name), { meta: { title: "{}" } });

@@ -85,6 +85,10 @@ export class Editing {
     return this.documents.read(name);
   }
 
+  isDeleted(name: string): boolean {
+    return this.documents.isDeleted(name);
+  }
+
   /** Whether any edit is still waiting for its outcome. */
   get isBusy(): boolean {
     return this.gathered.length + this.log.size > 0;

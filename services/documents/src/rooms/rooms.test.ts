@@ -23,6 +23,7 @@ function startNodes(t: TestContext) {
       atEnd: (write) => inFlight.push(write),
       clock,
       nodes: () => 2,
+      documents: { isDeleted: () => false },
       tell: (message, to = [...nodes.keys()].filter((name) => name !== from)) => {
         for (const name of to) {
           inFlight.push(() => nodes.get(name)!.onPeer({ type: "received", from, message }));

@@ -7,6 +7,7 @@ import { ValueLost } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Granted } from "../gateway/access.ts";
+import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
 import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
@@ -18,6 +19,7 @@ const RESEND_MS = 500;
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
   /** Sends a message to some nodes; by default to all others. */
   readonly tell: (message: PresenceMessage, to?: readonly NodeId[]) => void;
+  readonly documents: Pick<DocumentStore, "isDeleted">;
   /** Called when another node reports the documents that its clients have open. */
   readonly onOpenElsewhere?: (names: readonly string[]) => void;
 }
@@ -95,7 +97,7 @@ export class Rooms {
   onUpdate(name: string, update: Uint8Array): void {
     const room = this.rooms.get(name);
     if (room === undefined || this.outdated.has(room)) return;
-    room.sendUpdate(update);
+    this.deliver(room, update);
   }
 
   /**
@@ -112,7 +114,7 @@ export class Rooms {
       // Handle one document per event-loop turn, because each has to be loaded and encoded in full.
       this.options.clock.soon(resendOne);
       try {
-        if (room.sessions.size > 0) room.sendUpdate(read(room.name));
+        if (room.sessions.size > 0) this.deliver(room, read(room.name));
       } catch (error) {
         if (!(error instanceof ValueLost)) return onError(error);
         // The document is damaged or missing on this node's disk. Try again after its repair, because its readers must
@@ -161,5 +163,11 @@ export class Rooms {
 
   close(): void {
     for (const room of this.rooms.values()) room.close();
+  }
+
+  /** Passes an update on to a room's clients. If the document is deleted, that update has emptied it, and is the last that they get. */
+  private deliver(room: Room, update: Uint8Array): void {
+    if (!this.options.documents.isDeleted(room.name)) return room.sendUpdate(update);
+    for (const session of room.sessions) if (session instanceof Session) session.onDeleted(update);
   }
 }

@@ -60,7 +60,29 @@ test("a tab with an older schema reads on after it has deleted redundant marks",
   assert.ok(old.provider.wsconnected);
 });
 
-test("a reader reads on after its editor has filled a deleted document", limits, async (t) => {
+test("the clients of a deleted document are emptied and refused, also if it had no content yet", limits, async (t) => {
+  const { url, server, documents } = await startDocuments(t);
+  const [ann, away, blank] = ["a", "a", "blank"].map((name) => openWithYWebsocket(t, url, name)) as [
+    Editor,
+    Editor,
+    Editor,
+  ];
+  const ends = [ann, away, blank].map(({ provider, text }) => {
+    return new Promise((resolve) =>
+      provider.once("closed", ({ code, reason }) => resolve([code, reason, text.toJSON()])),
+    );
+  });
+  ann.text.insert(0, "old");
+  await until(() => away.text.length === 3 && blank.provider.synced);
+  away.provider.disconnect();
+  away.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
+  for (const name of ["a", "blank"]) await server.administration.delete(name, { mayBeMissing: true });
+  away.provider.connect();
+  for (const end of ends) assert.deepEqual(await end, [4404, "the document was deleted", ""]);
+  assert.equal(documents.size, 0);
+});
+
+test("a reader reads on after its editor has filled an emptied document", limits, async (t) => {
   const { url, server, documents } = await startDocuments(t, {
     access: (_name, { token }) => Promise.resolve({ type: "granted", canWrite: token === "", untilMs: Infinity }),
   });
@@ -70,7 +92,7 @@ test("a reader reads on after its editor has filled a deleted document", limits,
   const warn = t.mock.method(console, "warn", () => {});
   ann.text.insert(0, "old");
   await until(() => reader.text.length === 3);
-  await server.administration.delete("a");
+  await server.administration.replace("a", {});
   await until(() => reader.text.length + ann.text.length === 0);
   // Add an empty paragraph, as Tiptap and Lexical do even when they are not editable.
   reader.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);

@@ -56,6 +56,8 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
    * as if the edit had been stored.
    */
   readonly onInvalid: (reason: string) => void;
+  /** Called when the document has been deleted, with an update that empties the client's replica. The handler ends the session. */
+  readonly onDeleted: (erasure: Uint8Array) => void;
 }
 
 /** What a session holds back while its client's access is being checked again. */
@@ -89,6 +91,7 @@ export class Session implements Member {
   isLoading = true;
   /** What the client may do. It is replaced when the client renews its token. */
   permission: Granted;
+  readonly onDeleted: SessionOptions["onDeleted"];
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
   private readonly edits: SessionEdits;
@@ -109,6 +112,7 @@ export class Session implements Member {
     this.address = options.address;
     this.prefix = options.prefix;
     this.permission = options.permission;
+    this.onDeleted = options.onDeleted;
     this.edits = new SessionEdits(options.editing, options.socket);
     this.awaitsSyncStep2 = this.isAcknowledged;
   }

@@ -77,13 +77,16 @@ export interface Restore extends Replace {
 
 /** The commands that discard all that a document has. */
 export type Overwrite =
-  /** Merges the update, unless another replacement or a restore came first. Creates the document if necessary. */
+  /** Merges the update, unless another replacement or a restore came first. Creates the document, even if it was deleted. */
   | ({ readonly type: "replace" } & Replace)
-  /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
+  /**
+   * Deletes the content permanently, also from clients that reconnect later with an old copy. All edits are then refused until a
+   * `replace` or a `write`. That also holds for a document that had no content yet, because an editor may have it open.
+   */
   | { readonly type: "delete"; readonly name: string }
   /**
-   * Deletes a document that is damaged on all members. Clients that still have a copy bring the content back when they
-   * sync.
+   * Deletes a document that is damaged on all members. Its ids are lost, so clients that still have a copy bring the content back once
+   * the document has been created again.
    */
   | { readonly type: "deleteDamaged"; readonly name: string };
 
@@ -103,11 +106,14 @@ export interface Part {
 }
 
 export type DocumentCommand =
-  /** Merges an update. Creates the document if necessary. */
+  /** Merges an update. Creates the document if necessary, unless it was deleted. */
   | ({ readonly type: "edit" } & AnonymousEdit)
   /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
-  /** Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion came first. */
+  /**
+   * Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion came first. Creates
+   * the document, even if it was deleted.
+   */
   | ({ readonly type: "write" } & Omit<Edit, "load"> & Replace)
   /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
@@ -185,6 +191,8 @@ const REFUSALS = [
   "revoked",
   /** The document was unloaded. The edit can be sent again once it has been loaded. */
   "unloaded",
+  /** The document was deleted, and has not been created again. */
+  "deleted",
 ] as const;
 
 export type EditResult =

@@ -1,6 +1,6 @@
 /** The format in which the table in PostgreSQL keeps the snapshot of one document. */
 
-import { bytes, crc32c, decode, decodes, encode, list, option, struct, text, uint } from "@quorate/kernel";
+import { bool, bytes, crc32c, decode, decodes, encode, list, option, struct, text, uint } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
 import type { PendingChange } from "./changes.ts";
@@ -14,6 +14,7 @@ export interface WholeDocument {
   readonly versions: readonly { readonly timeMs: number; readonly label: string; readonly delta: Uint8Array }[];
   readonly authors: readonly Authorship[];
   readonly restores: number;
+  readonly isDeleted: boolean;
   readonly change: PendingChange | undefined;
 }
 
@@ -30,6 +31,7 @@ const wholeCodec = struct<WholeDocument>({
   versions: list(struct<WholeDocument["versions"][number]>({ timeMs: uint, label: text, delta: bytes })),
   authors: authorsCodec,
   restores: uint,
+  isDeleted: bool,
   change: option(changeCodec),
 });
 const packedCodec = struct<Packed>({ document: option(wholeCodec), lastChange: uint });

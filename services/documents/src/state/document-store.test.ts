@@ -64,6 +64,26 @@ test("a snapshot has the state at which it was opened, whatever changes while it
   );
 });
 
+test("a deletion leaves little of a long history, and outlasts a snapshot", () => {
+  const { store, editor, send, apply } = edited();
+  const paragraphs = Array.from({ length: 20 }, () => new Y.XmlText());
+  editor.getXmlFragment("default").push(paragraphs);
+  const random = new Random(1);
+  for (let i = 0; i < 5000; i++) {
+    const paragraph = paragraphs[random.below(paragraphs.length)]!;
+    paragraph.insert(random.below(paragraph.length + 1), "word ");
+  }
+  send();
+  apply({ type: "delete", name: "a" });
+  assert.ok(store.storedBytes < 100, `${store.storedBytes} bytes`);
+  const [snapshot, sink] = [snapshotWithValues(store), receiveWithValues(store)];
+  for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) sink.write(piece);
+  sink.finish();
+  const other = new DocumentStore();
+  other.install(sink.machine);
+  assert.ok(other.isDeleted("a"));
+});
+
 test("the parts of an abandoned command are dropped, and its last part has no effect", () => {
   const { store, apply, pass } = edited();
   const part = { type: "part", id: 7, bytes: Uint8Array.of(1) } as const;
@@ -203,7 +223,7 @@ test("a restored text does not get the formatting of the text that it replaces",
   assert.deepEqual(text.toDelta(), [{ insert: "plain" }]);
 });
 
-test("a deleted document stays deleted when an old copy is sent, and can be written anew", () => {
+test("a deleted document takes no edits until it is replaced, and its old content does not return then", () => {
   const { store, editor, text, send, apply } = edited();
   text.insert(0, "secret");
   editor.getMap("settings").set("title", "one");
@@ -212,12 +232,14 @@ test("a deleted document stays deleted when an old copy is sent, and can be writ
   assert.equal(apply({ type: "delete", name: "a" }).type, "done");
   assert.equal(store.size, 0);
   assert.deepEqual(store.documents.get("a")!.versions, []);
-  for (const type of ["delete", "keep"] as const) {
-    const result = apply({ type, name: "a", label: "" });
-    assert.equal(result.type === "refused" && result.reason, "notFound");
-  }
   const update = Y.encodeStateAsUpdate(editor);
-  apply({ type: "edit", name: "a", schema: 0, isFirst: true, update });
+  const reasonOf = (result: DocumentResult) => result.type === "refused" && result.reason;
+  assert.equal(reasonOf(apply({ type: "keep", name: "a", label: "" })), "notFound");
+  text.insert(0, "typed ");
+  assert.equal(reasonOf(send()), "deleted");
+  text.delete(0, 6);
+  apply({ type: "replace", name: "a", restores: 1, update: Y.encodeStateAsUpdate(new Y.Doc()) });
+  assert.equal(apply({ type: "edit", name: "a", schema: 0, isFirst: true, update }).type, "done");
   assert.equal(textIn(store), "");
   const document = store.documents.get("a")!;
   Y.applyUpdate(editor, document.open().encode(Y.encodeStateVector(editor)));

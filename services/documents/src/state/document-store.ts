@@ -32,6 +32,7 @@ import {
   type EditResult,
   isKnown,
   type Load,
+  type Overwrite,
   type Replace,
   type Restore,
   resultCodec,
@@ -52,6 +53,8 @@ type Change = Extract<DocumentCommand, { name: string }>;
 export const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
 export const REVOKED: EditResult = refused("revoked", "the access was revoked");
+/** What the clients of a deleted document are told. Applications compare it, so it must not change. */
+export const DELETED = "the document was deleted";
 const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
@@ -148,14 +151,19 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.documents.get(name)?.isUnloaded === false;
   }
 
+  /** Whether a document was deleted and has not been created again. */
+  isDeleted(name: string): boolean {
+    return this.documents.get(name)?.isDeleted === true;
+  }
+
   /** Returns how often a document has been unloaded. */
   unloadsOf(name: string): number {
     return this.documents.get(name)?.unloads ?? 0;
   }
 
-  /** Whether a document can be unloaded without losing an undelivered change or a labelled version. */
+  /** Whether a document can be unloaded without losing an undelivered change, a labelled version or its deletion. */
   mayDrop(name: string): boolean {
-    if (!this.isLoaded(name) || this.changes.pending.has(name)) return false;
+    if (!this.isLoaded(name) || this.isDeleted(name) || this.changes.pending.has(name)) return false;
     return this.documents.get(name)!.versions.every(({ label }) => label === "");
   }
 
@@ -213,17 +221,18 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (document === undefined) return undefined;
     const content = contents.read(document.store());
     const versions = document.versions.map((version) => ({ ...version, delta: contents.read(version.content) }));
-    const { authors, restores } = document;
-    return { state: document.state(), content, versions, authors, restores, change: this.changes.pending.get(name) };
+    const [{ authors, restores, isDeleted }, change] = [document, this.changes.pending.get(name)];
+    return { state: document.state(), content, versions, authors, restores, isDeleted, change };
   }
 
   /** Adds the result of {@link whole} to a store that does not have that document. */
-  adopt({ state, content, versions, authors, restores, change }: WholeDocument): void {
+  adopt({ state, content, versions, authors, restores, isDeleted, change }: WholeDocument): void {
     const document = new StoredDocument(this.contents, state.name, { ...state, content });
     for (const { delta, ...version } of versions)
       document.addVersion({ ...version, content: this.contents.add(delta) });
     document.authors = authors;
     document.restores = restores;
+    document.isDeleted = isDeleted;
     this.documents.set(state.name, document);
     this.count(document, 1);
     if (change !== undefined) this.changes.set(change);
@@ -363,12 +372,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   private awaited(command: Awaitable, context: string | undefined, timeMs: number): EditResult {
     const { name } = command;
-    if (this.documents.get(name)?.isUnloaded === true) return UNLOADED;
     const result = this.change(command, timeMs);
-    // A deletion that the application has not stored yet may be repeated, to wait for it again or to renew its context.
-    const isMissing = result.type === "refused" && result.reason === "notFound";
-    const isRepeated = isMissing && command.type !== "restore" && this.changes.pending.has(name);
-    if (result.type === "refused" && !isRepeated) return result;
+    if (result.type === "refused") return result;
     this.changes.markAwaited(name, context);
     this.onAwaited(name);
     return DONE;
@@ -394,23 +399,30 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (command.type === "drop") return this.drop(command.name, timeMs);
     if (command.type === "replace" || command.type === "write") return this.replace(command, timeMs);
     const document = this.documents.get(command.name);
-    if (document?.exists !== true) {
-      return refused("notFound", `there is no document ${command.name}`);
-    }
+    if (document?.isUnloaded === true) return UNLOADED;
+    if (command.type === "delete" || command.type === "deleteDamaged") return this.delete(command, timeMs);
+    if (document?.exists !== true) return refused("notFound", `there is no document ${command.name}`);
     this.capture(document);
-    if (command.type === "deleteDamaged") document.clear();
     this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
-    if (command.type === "keep") document.keep(command.label);
-    else {
-      const update = document.delete(timeMs);
-      // A write of JSON that is under way holds only its difference from the content that we have just deleted. Raising
-      // the count makes that write start again.
-      document.restores++;
-      this.changes.add(command.name, "", timeMs);
-      this.onUpdate(command.name, update);
-      this.opened.close(document);
-    }
+    document.keep(command.label);
+    return DONE;
+  }
+
+  private delete({ type, name }: Exclude<Overwrite, { type: "replace" }>, timeMs: number): EditResult {
+    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+    this.documents.set(name, document);
+    this.capture(document);
+    if (type === "deleteDamaged") document.clear();
+    this.opened.open(document);
+    const update = document.delete(timeMs);
+    document.isDeleted = true;
+    // A write of JSON that is under way holds only its difference from the content that we have just deleted. Raising
+    // the count makes that write start again.
+    document.restores++;
+    this.changes.add(name, "", timeMs);
+    this.onUpdate(name, update);
+    this.opened.close(document);
     return DONE;
   }
 
@@ -478,18 +490,19 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const { name, restores } = command;
     const { restores: present = 0, schema = 0 } = this.documents.get(name) ?? {};
     if (restores !== present) return refused("conflict", `${name} was replaced by another request meanwhile`);
-    const result = this.edit({ schema, isFirst: true, ...command }, timeMs);
+    const result = this.edit({ schema, isFirst: true, ...command }, timeMs, { mayRecreate: true });
     const document = this.documents.get(name);
     if (result.type === "done" && document !== undefined) document.restores++;
     return result;
   }
 
-  private edit(edit: Edit, timeMs: number): EditResult {
+  private edit(edit: Edit, timeMs: number, { mayRecreate = false } = {}): EditResult {
     const { name, schema, isFirst, update, author, load } = edit;
     if (load !== undefined) return this.load(edit, load, timeMs);
     if (this.revocations.isRevoked(author, name)) return REVOKED;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (document.isUnloaded) return UNLOADED;
+    if (document.isDeleted && !mayRecreate) return refused("deleted", DELETED);
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
       return refused("schema", text);
@@ -500,13 +513,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (this.documents.has(name)) this.opened.open(document);
     document.beforeEdit(timeMs, isFirst);
     try {
-      // If the document was deleted, an update with only its old content must not create it again.
-      if (!document.exists && includes(document.open(), update)) return DONE;
+      // An empty update does not create a new document. But a deleted one may be created again without any content.
+      if (!document.exists && !document.isDeleted && includes(document.open(), update)) return DONE;
       document.apply(update, timeMs);
     } catch (error) {
       return malformed(error);
     }
     document.schema = schema;
+    document.isDeleted = false;
     this.documents.set(name, document);
     this.record(document, author, timeMs);
     this.onUpdate(name, update);
@@ -525,9 +539,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 }
 
-function checksumOf({ name, checksum, versions, restores, unloads }: StoredDocument): number {
+function checksumOf({ name, checksum, versions, restores, unloads, isDeleted }: StoredDocument): number {
   const bytes = utf8(name);
-  return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores + unloads;
+  return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores + unloads + Number(isDeleted);
 }
 
 /** Turns any error of an update into a refusal. The same update causes it on every node, and must not stop them all. */

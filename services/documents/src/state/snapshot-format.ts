@@ -59,6 +59,8 @@ const REVOCATION = 24;
  * was never unloaded has no such row.
  */
 const UNLOADS = 31;
+/** A row without fields, which marks the preceding document as deleted. */
+const DELETED = 32;
 
 export const authorsCodec: Codec<readonly Authorship[]> = list(struct<Authorship>({ user: text, timeMs: uint }));
 export const changeCodec: Codec<PendingChange> = struct<PendingChange>({
@@ -98,6 +100,7 @@ interface Row {
   readonly versions: readonly Version[];
   readonly restores: number;
   readonly unloads: Unloads | undefined;
+  readonly isDeleted: boolean;
   readonly authors: readonly Authorship[];
   readonly base: Content | undefined;
 }
@@ -120,6 +123,8 @@ export class DocumentRows implements RowSource {
   private restores = 0;
   /** The unload count and state of the document being written. The field is cleared once they are in the snapshot. */
   private unloads: Unloads | undefined;
+  /** Whether the document being written is deleted. It is reset to false once that is in the snapshot. */
+  private isDeleted = false;
   /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];
   /**
@@ -175,6 +180,10 @@ export class DocumentRows implements RowSource {
       this.unloads = undefined;
       return UNLOADS;
     }
+    if (this.isDeleted) {
+      this.isDeleted = false;
+      return DELETED;
+    }
     if (this.authors.length > 0) {
       authorsCodec.write(writer, this.authors);
       this.authors = [];
@@ -197,6 +206,7 @@ export class DocumentRows implements RowSource {
     this.versions = row.versions;
     this.restores = row.restores;
     this.unloads = row.unloads;
+    this.isDeleted = row.isDeleted;
     this.authors = row.authors;
     this.base = row.base;
     documentCodec.write(writer, row.state);
@@ -245,9 +255,9 @@ export class DocumentRows implements RowSource {
 
 function rowOf(document: StoredDocument): Row {
   const state = document.state();
-  const { versions, restores, authors, base, isUnloaded } = document;
+  const { versions, restores, authors, base, isUnloaded, isDeleted } = document;
   const unloads = document.unloads > 0 ? { unloads: document.unloads, isUnloaded } : undefined;
-  return { state, versions, restores, unloads, authors, base };
+  return { state, versions, restores, unloads, isDeleted, authors, base };
 }
 
 export class DocumentReader implements RowSink {
@@ -283,6 +293,8 @@ export class DocumentReader implements RowSink {
       last.restores = uint.read(reader);
     } else if (kind === UNLOADS && last !== undefined) {
       Object.assign(last, unloadsCodec.read(reader));
+    } else if (kind === DELETED && last !== undefined) {
+      last.isDeleted = true;
     } else if (kind === AUTHORS && last !== undefined) {
       last.authors = authorsCodec.read(reader);
     } else if (kind === PENDING_CHANGE) {

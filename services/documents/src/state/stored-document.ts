@@ -69,6 +69,11 @@ export class StoredDocument {
   unloads = 0;
   /** Whether the document waits to be loaded again, because only the application has its content. */
   isUnloaded = false;
+  /**
+   * Whether the document was deleted and has not been created again. It then takes no edits, because an editor such as Tiptap puts
+   * a paragraph into an emptied document by itself, which would bring the document back.
+   */
+  isDeleted = false;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
   /**
@@ -105,8 +110,8 @@ export class StoredDocument {
   }
 
   /**
-   * False once the document is deleted. This object then remains as a tombstone with the ids of the deleted content.
-   * Without those ids, a client with an old copy would bring the content back.
+   * False once the document is deleted or unloaded. A deleted document remains as a tombstone with the ids of its content.
+   * Without those ids, a client with an old copy would merge the old content into a new document of the same name.
    */
   get exists(): boolean {
     return this.edits > 0;
@@ -168,10 +173,7 @@ export class StoredDocument {
     this.noteEdit(update, timeMs);
   }
 
-  /**
-   * Forgets the document's content and all its versions. A deleted document keeps its tombstones, because the
-   * application may have removed its row, and a client with an old copy could then bring the content back.
-   */
+  /** Forgets the document's content and all its versions. */
   unload(timeMs: number): void {
     this.unloads++;
     this.isUnloaded = true;

@@ -98,14 +98,17 @@ test("instances that read, drop and read a merged row again do not change it", a
   assert.equal(table.changes, 0);
 });
 
-test("a deleted document stays empty although its row is removed and it is dropped", async (t) => {
-  const [table, page] = [new Table(), pageOf("secret")];
-  table.rows.set("page", page);
-  const change: Hooks["change"] = ({ document }) => table.rows.delete(document);
-  const { content, administration, dropped } = await start(t, { ...table.hooks, change }, { documentsUnloadMs: 1 });
+test("a deleted document is not dropped, so its template is not loaded again", async (t) => {
+  const page = pageOf("template");
+  const { content, administration, documents } = await start(
+    t,
+    { load: () => page, change() {} },
+    { documentsUnloadMs: 1 },
+  );
   await administration.delete("page");
-  await dropped();
-  await content.apply("page", page);
+  await content.text("other");
+  await until(() => !documents.isLoaded("other"));
+  await assert.rejects(content.apply("page", page), { code: "refused", message: /was deleted/ });
   assert.equal(await content.text("page"), undefined);
 });
 

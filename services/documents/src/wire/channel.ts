@@ -10,6 +10,7 @@ export const CLOSE = {
   malformed: 4400,
   unauthorized: 4401,
   forbidden: 4403,
+  deleted: 4404,
   /** No member has a good copy of the document. */
   damaged: 4410,
 } as const;

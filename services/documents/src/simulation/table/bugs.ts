@@ -75,6 +75,16 @@ export const BUGS: readonly TableBug[] = [
     },
   },
   {
+    name: "snapshot-drops-deletion",
+    sentence: "a document that is read from its snapshot is still deleted",
+    breaks: DIVERGES,
+    ...SEARCH,
+    inLog(_log, store) {
+      const adopt = store.adopt.bind(store);
+      store.adopt = (whole) => adopt({ ...whole, isDeleted: false });
+    },
+  },
+  {
     name: "fetch-misses-entries",
     sentence: "a document that is fetched separately gets the entries that came while it was on its way",
     breaks: DIVERGES,

@@ -18,6 +18,7 @@ export const subject: Subject = serviceSubject({
     { name: "durability", sentence: "an acknowledged edit is committed" },
     { name: "fresh-reads", sentence: "a read includes all that was committed before it began" },
     { name: "one-content", sentence: "first contents, writes and replacements never mix" },
+    { name: "deletion", sentence: "only a write or a replacement creates a deleted document again" },
     { name: "revocation", sentence: "no edit is committed after its author's revocation" },
   ],
   marks: [

@@ -223,9 +223,12 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
 
   private onEntry(entry: Entry): void {
     const [{ run, table }, { name }] = [this, entry];
-    const title = this.model.apply(entry).read(name).root("title", SharedText).toString();
+    const store = this.model.apply(entry);
+    const title = store.read(name).root("title", SharedText).toString();
     if (title.length > 1) run.violated("one-content", `${name} has the titles ${title}`);
     const command = decode(commandCodec, entry.command);
+    if (this.model.deleted.has(name) && store.documents.get(name)?.exists === true)
+      run.violated("deletion", `${name} is back`);
     for (const { author } of command.type === "edits" ? command.edits : command.type === "write" ? [command] : []) {
       if (table.rows.revocations.some((each) => each.name === author?.user))
         run.violated("revocation", `a revoked user has edited ${name}`);
