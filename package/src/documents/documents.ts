@@ -16,7 +16,7 @@ import {
 import { DocumentContent } from "@quorate/documents/client";
 import { checkHooks, HOOK_NAMES } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
-import { checkOptionNames, checkText, type OptionNames, refuseOptions } from "@quorate/kernel";
+import { checkOptionNames, checkText, checkWholeNumber, type OptionNames, refuseOptions } from "@quorate/kernel";
 
 import { checkNodeOptionNames, EMBEDDED_OPTIONS } from "../node/options.ts";
 import { Calls } from "../open/calls.ts";
@@ -190,9 +190,22 @@ export class Documents {
    * await documents.restore("notes", first.timeMs);
    */
   async restore(name: string, timeMs: number, options?: LoadingCallOptions): Promise<void> {
-    checkTexts({ name });
-    if (typeof timeMs !== "number") throw new TypeError("restore needs the timeMs of a version");
+    checkVersion(name, timeMs);
     await this.call(options, (administration) => administration.restore(name, timeMs), LOADING_OPTIONS);
+  }
+
+  /**
+   * Removes a version, with the content that only this version still has. If there is no such version, it does nothing.
+   * @param timeMs - Identifies the version: its `timeMs` in `versions`. If several versions have that time, all are removed.
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
+   *   have been removed, or may still be removed later. It is safe to call again. `refused` if there is no such document.
+   * @example
+   * const [oldest] = await documents.content().versions("notes");
+   * await documents.removeVersion("notes", oldest.timeMs);
+   */
+  async removeVersion(name: string, timeMs: number, options?: CallOptions): Promise<void> {
+    checkVersion(name, timeMs);
+    await this.call(options, (administration) => administration.removeVersion(name, timeMs));
   }
 
   /**
@@ -368,6 +381,12 @@ export class Documents {
       run().catch((error: unknown) => call.reject(error));
     });
   }
+}
+
+function checkVersion(name: string, timeMs: number): void {
+  checkTexts({ name });
+  if (typeof timeMs !== "number") throw new TypeError("a version is identified by its timeMs");
+  checkWholeNumber("timeMs", timeMs, 0);
 }
 
 function checkTexts(values: Readonly<Record<string, unknown>>): void {

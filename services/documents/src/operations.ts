@@ -39,6 +39,9 @@ export function documentOperations(documents: Administration, inquiries: Inquiri
     operation("/documents/restore", v.strictObject({ name, timeMs: whole, context }), async (body) => {
       return outcomeOf(await withContext(body).restore(body.name, body.timeMs), () => ({}));
     }),
+    operation("/documents/remove-version", v.strictObject({ name, timeMs: whole }), async (body) => {
+      return outcomeOf(await documents.removeVersion(body.name, body.timeMs), () => ({}));
+    }),
     operation(
       "/documents/revoke",
       v.union([v.strictObject({ user: someName }), v.strictObject({ document: someName })]),

@@ -171,6 +171,8 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     const draft = (await c.content.versions("page"))!.find(({ label }) => label === "draft")!;
     assert.deepEqual(draft.authors, ["ann"]);
     await c.documents.restore("page", draft.timeMs);
+    await d.documents.removeVersion("page", draft.timeMs);
+    assert.equal(await c.content.text("page", { version: draft.timeMs }), undefined);
     assert.ok((await d.content.text("page")) === text);
   },
 

@@ -1,4 +1,4 @@
-/** `quorate documents ls | export | import | versions | keep | restore | delete | revoke | users | undelivered`. */
+/** `quorate documents ls | export | import | versions | keep | restore | remove-version | delete | revoke | users | undelivered`. */
 
 import { buffer, text as readText } from "node:stream/consumers";
 
@@ -156,13 +156,26 @@ export async function keep(name: string, label: string, flags: HookFlags, termin
 
 /** @throws CliError if there is no such version. */
 export async function restore(name: string, time: string, flags: HookFlags, terminal: Terminal): Promise<ExitStatus> {
-  const timeMs = Date.parse(time);
-  if (Number.isNaN(timeMs)) {
-    const reason = `${time} is not a time as "quorate documents versions" prints it`;
-    throw new CliError({ code: "usage", reason });
-  }
+  const timeMs = parseTime(time);
   await ask(flags, "/documents/restore", { name, timeMs, context: contextOf(flags) }, v.unknown());
   terminal.write(`${name} is as it was at ${timeOf(timeMs)}\n`);
+  return EXIT.fine;
+}
+
+/** @throws CliError if there is no such version. */
+export async function removeVersion(
+  name: string,
+  time: string,
+  flags: ClusterFlags,
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  const timeMs = parseTime(time);
+  const { versions: all } = await ask(flags, "/documents/versions", { name }, versionsSchema);
+  if (!all.some((version) => version.timeMs === timeMs)) {
+    throw new CliError({ code: "usage", reason: `${name} has no version of that time` });
+  }
+  await ask(flags, "/documents/remove-version", { name, timeMs }, v.unknown());
+  terminal.write(`${name} no longer has the version of ${timeOf(timeMs)}\n`);
   return EXIT.fine;
 }
 
@@ -220,6 +233,13 @@ export async function undelivered(flags: ClusterFlags, terminal: Terminal): Prom
 
 function timeOf(ms: number): string {
   return new Date(ms).toISOString();
+}
+
+/** @throws CliError unless the text is a version's time. */
+function parseTime(time: string): number {
+  const timeMs = Date.parse(time);
+  if (!Number.isNaN(timeMs)) return timeMs;
+  throw new CliError({ code: "usage", reason: `${time} is not a time as "quorate documents versions" prints it` });
 }
 
 /** @throws CliError unless `--context` is JSON. */

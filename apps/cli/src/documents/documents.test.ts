@@ -23,6 +23,9 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   await documents("restore", "notes", time);
   assert.equal((await documents("export", "notes", "--text", "text")).stdout, "old");
   assert.equal((await documents("export", "notes", "--json")).stdout, '{"text":"old"}\n');
+  await documents("remove-version", "notes", time);
+  assert.doesNotMatch((await documents("versions", "notes")).stdout, /first/);
+  assert.match((await documents("remove-version", "notes", time)).stderr, /no version of that time/);
 
   const misspelled = await documents("export", "notes", "--text", "txet");
   assert.equal(misspelled.status, 2);

@@ -49,6 +49,9 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   withHooks(documents.command("restore <name> <time>").description("restore a document to an earlier version")).action(
     async (name, time, flags) => onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
+  overHttp(documents.command("remove-version <name> <time>").description("remove a version of a document")).action(
+    async (name, time, flags) => onEnd(await (await load()).removeVersion(name, time, flags, terminal)),
+  );
   addSessionCommands(documents, terminal, onEnd);
   withHooks(documents.command("delete <name>").description("delete a document")).action(async (name, flags) =>
     onEnd(await (await load()).remove(name, flags, terminal)),

@@ -1,4 +1,4 @@
-/** The operator's commands for documents: list, keep and restore versions, replace, delete, and revoke access. */
+/** The operator's commands for documents: list, keep, restore and remove versions, replace, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
 import { type Doc, DocumentError } from "@quorate/crdt/document";
@@ -8,7 +8,6 @@ import type { DocumentVersion } from "../client/content.ts";
 import type { ChangeFeed } from "../hooks/change-feed.ts";
 import { contextText } from "../hooks/context.ts";
 import { copyOf } from "../hooks/readable.ts";
-import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
 import type { Awaitable, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
@@ -129,6 +128,11 @@ export class Administration {
     return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
   }
 
+  /** Removes a version. It is no error if the document lacks it, so that the call can be repeated. */
+  removeVersion(name: string, versionMs: number): Promise<Answer<undefined>> {
+    return this.execute({ type: "removeVersion", name, versionMs });
+  }
+
   /**
    * Replaces a document's content by making an ordinary edit, and waits until the `change` hook has stored it.
    * @param content - A Yjs update, or JSON with the roots by name.
@@ -215,7 +219,8 @@ export class Administration {
       let update: Uint8Array;
       try {
         update = replacing(documents.read(name), wanted, this.options.randomId());
-        if (!documents.hasRoomFor(name, update)) return reply({ type: "refused", reason: TOO_LARGE });
+        const reason = documents.lackOfRoom(name, update);
+        if (reason !== "") return reply({ type: "refused", reason });
       } catch (error) {
         if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
         if (error instanceof ValueLost) return reply({ type: "unavailable" });

@@ -8,7 +8,7 @@ import type { Clock, Outcome, Quota } from "@quorate/service";
 
 import { type DocumentLog, isRefused } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
-import type { DocumentStore } from "../state/document-store.ts";
+import { type DocumentStore, TOO_LARGE } from "../state/document-store.ts";
 import { NextRun } from "./next-run.ts";
 
 export type EditOutcome =
@@ -31,8 +31,6 @@ const SHORT_BYTES = 8 << 20;
  * times as large as the document on disk.
  */
 const COPY_RATIO = 8;
-export const TOO_LARGE =
-  "the document would not fit into the memory of the server, or into a row of its database: split it";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
@@ -223,7 +221,8 @@ export class Editing {
    */
   private faultOf({ name, update, load }: Edit): EditOutcome | undefined {
     try {
-      if (!this.documents.hasRoomFor(name, update)) return { type: "invalid", reason: TOO_LARGE };
+      const reason = this.documents.lackOfRoom(name, update);
+      if (reason !== "") return { type: "invalid", reason };
       // A row is not checked, because it comes from the application, and the check would decode it once more.
       if (load?.type !== "row") checkCost(this.read(name), update, PASSES);
       return undefined;

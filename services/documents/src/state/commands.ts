@@ -133,6 +133,8 @@ export type DocumentCommand =
   | { readonly type: "drop"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
+  /** Removes the versions of this time. There are several if the same state was kept more than once. */
+  | { readonly type: "removeVersion"; readonly name: string; readonly versionMs: number }
   /** One part of a long command. The last part executes the whole command and returns its result. */
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
@@ -152,6 +154,7 @@ const COMMANDS = {
   ...AWAITABLE,
   edit: [1, edit],
   keep: [3, { name: text, label: text }],
+  removeVersion: [22, { name: text, versionMs: uint }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
   edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],

@@ -7,32 +7,9 @@ import { encode, Random } from "@quorate/kernel";
 import * as Y from "yjs";
 
 import { commandCodec, type DocumentCommand, type DocumentResult } from "./commands.ts";
+import { edited, MINUTE_MS } from "./document-store.fixture.ts";
 import { DocumentStore } from "./document-store.ts";
 import { restoring } from "./restoring.ts";
-
-const MINUTE_MS = 60_000;
-
-/** Creates a store, and a Yjs editor for its document `a`. */
-function edited(store = new DocumentStore()) {
-  const editor = new Y.Doc();
-  let timeMs = MINUTE_MS;
-  const apply = (command: DocumentCommand): DocumentResult => {
-    return store.apply(encode(commandCodec, command), { timeMs });
-  };
-  const edit = { type: "edit", name: "a", schema: 0 } as const;
-  return {
-    store,
-    editor,
-    text: editor.getText("text"),
-    apply,
-    pass: (ms: number) => (timeMs += ms),
-    /** Applies the editor's new edits to the store. */
-    send: (isFirst: boolean = false) => {
-      const known = store.documents.get("a")?.open().stateVector();
-      return apply({ ...edit, isFirst, update: Y.encodeStateAsUpdate(editor, known) });
-    },
-  };
-}
 
 function textIn(store: DocumentStore): string {
   const doc = new Y.Doc();
@@ -315,7 +292,7 @@ test("open documents count by their structure, and one that could not be opened 
   const store = new DocumentStore(1_000_000);
   const update = maps(100);
   for (const name of ["a", "b", "c"]) {
-    assert.ok(store.hasRoomFor(name, update));
+    assert.equal(store.lackOfRoom(name, update), "");
     const command = { type: "edit", name, schema: 0, isFirst: false, update } as const;
     store.apply(encode(commandCodec, command), { timeMs: 1 });
   }
@@ -323,9 +300,9 @@ test("open documents count by their structure, and one that could not be opened 
     [...store.documents.values()].map(({ isOpen }) => isOpen),
     [false, false, true],
   );
-  assert.equal(store.hasRoomFor("c", maps(100)), false);
-  assert.ok(store.hasRoomFor("c", update), "a copy adds nothing");
-  assert.equal(store.hasRoomFor("d", maps(300)), false);
+  assert.match(store.lackOfRoom("c", maps(100)), /split it/);
+  assert.equal(store.lackOfRoom("c", update), "", "a copy adds nothing");
+  assert.match(store.lackOfRoom("d", maps(300)), /split it/);
 });
 
 test("a replica that starts from a snapshot refuses the same restores", () => {

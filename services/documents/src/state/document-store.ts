@@ -55,6 +55,10 @@ const WAITING: EditResult = { type: "done", isWaiting: true };
 export const REVOKED: EditResult = refused("revoked", "the access was revoked");
 /** What the clients of a deleted document are told. Applications compare it, so it must not change. */
 export const DELETED = "the document was deleted";
+export const TOO_LARGE =
+  "the document would not fit into the memory of the server, or into a row of its database: split it";
+const TOO_MANY_VERSIONS =
+  "the document's old versions leave no room for this edit: remove some with documents.removeVersion";
 const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
@@ -192,12 +196,16 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.opened.limit;
   }
 
-  /** Whether this node could still store and open the document after the update. @throws DocumentError if the update is invalid */
-  hasRoomFor(name: string, update: Uint8Array): boolean {
-    if ((this.documents.get(name)?.bytes ?? 0) + update.length > this.documentBytes) return false;
+  /**
+   * Returns why this node could not store or open the document after an update, or "" if it could.
+   * @throws DocumentError if the update is invalid.
+   */
+  lackOfRoom(name: string, update: Uint8Array): string {
+    const { size = 0, bytes = 0 } = this.documents.get(name) ?? {};
+    if (size + update.length > this.documentBytes) return TOO_LARGE;
+    if (bytes + update.length > this.documentBytes) return TOO_MANY_VERSIONS;
     const doc = this.read(name);
-    const bytes = memoryOf(doc, this.documents.get(name)?.size ?? 0);
-    return fitsInto(doc, update, this.opened.limit - bytes);
+    return fitsInto(doc, update, this.opened.limit - memoryOf(doc, size)) ? "" : TOO_LARGE;
   }
 
   /** Writes the changes of an open document to the disk, so that checkpoints need not contain it. @throws ValueLost */
@@ -405,7 +413,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.capture(document);
     this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
-    document.keep(command.label);
+    if (command.type === "keep") document.keep(command.label);
+    else document.removeVersions((version) => version.timeMs === command.versionMs);
     return DONE;
   }
 

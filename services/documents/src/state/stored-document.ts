@@ -205,7 +205,7 @@ export class StoredDocument {
   /** Deletes the content and all versions. Returns the update that empties the clients' replicas. */
   delete(timeMs: number): Uint8Array {
     const update = erasureOf(this.open());
-    for (const version of this.versions) this.removeVersion(version);
+    for (const version of this.versions) this.forgetVersion(version);
     this.dropBase();
     this.apply(update, timeMs);
     this.open().freeWaiting();
@@ -230,7 +230,7 @@ export class StoredDocument {
   /** Frees all that the document holds. It must not be used afterwards. */
   release(): void {
     this.clear();
-    for (const version of this.versions) this.removeVersion(version);
+    for (const version of this.versions) this.forgetVersion(version);
     this.dropBase();
     this.resize(0);
   }
@@ -259,13 +259,20 @@ export class StoredDocument {
     this.store();
     const content = this.contents.add(reverseDelta(this.open(), this.open()));
     this.addVersion({ timeMs: this.changedMs, label, content });
-    // Remove surplus versions oldest first. Removing a version replaces the object for the next older one. So if we
-    // went newest first, `surplus` could still refer to an object that is no longer in the list.
     const surplus = surplusOf(this.versions);
-    for (const version of this.versions.filter((each) => surplus.includes(each))) {
+    this.removeVersions((version) => surplus.includes(version));
+  }
+
+  /** Removes some of the {@link versions}. The older ones can still be read, because they take over the deltas. @throws ValueLost */
+  removeVersions(isUnwanted: (version: Version) => boolean): void {
+    // Store the document first. Its size is then exact again, so that the room that we free counts at once.
+    this.store();
+    // Go oldest first. Removing a version replaces the object for the next older one. So if we went newest first, we could
+    // come to an object that is no longer in the list.
+    for (const version of this.versions.filter(isUnwanted)) {
       const at = this.versions.indexOf(version);
       if (at > 0) this.extend(at - 1, this.contents.tryRead(version.content));
-      this.removeVersion(version);
+      this.forgetVersion(version);
     }
   }
 
@@ -334,7 +341,7 @@ export class StoredDocument {
     if (base !== undefined) this.contents.release(base);
   }
 
-  private removeVersion(version: Version): void {
+  private forgetVersion(version: Version): void {
     this.versions = this.versions.filter((each) => each !== version);
     this.count(version, -1);
     this.contents.release(version.content);

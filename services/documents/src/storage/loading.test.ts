@@ -10,7 +10,6 @@ import * as Y from "yjs";
 import { DocumentContent } from "../client/content.ts";
 import type { Hooks } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
-import { TOO_LARGE } from "../rooms/editing.ts";
 import { type ServiceOptions, startDocuments } from "../service.fixture.ts";
 import { commandCodec } from "../state/commands.ts";
 
@@ -125,8 +124,8 @@ test("a loaded document is replaced and deleted without a call of load", async (
 test("a replacement for which the node has no memory is refused", async (t) => {
   const { administration, content, documents } = await start(t, {});
   await content.apply("page", pageOf("old"));
-  t.mock.method(documents, "hasRoomFor", () => false);
-  assert.deepEqual(await administration.replace("page", pageOf("new")), { type: "refused", reason: TOO_LARGE });
+  t.mock.method(documents, "lackOfRoom", () => "no room");
+  assert.deepEqual(await administration.replace("page", pageOf("new")), { type: "refused", reason: "no room" });
   assert.equal(await content.text("page"), "old");
 });
 

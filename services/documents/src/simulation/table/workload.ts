@@ -27,7 +27,19 @@ import { BUGS, type TableBug } from "./bugs.ts";
 import { MemoryTable } from "./memory-table.ts";
 import { Model, stateOf } from "./model.ts";
 
-const ACTIONS = ["edit", "edit", "edit", "edit", "edit", "replace", "replace", "delete", "keep", "revoke"] as const;
+const ACTIONS = [
+  "edit",
+  "edit",
+  "edit",
+  "edit",
+  "edit",
+  "replace",
+  "replace",
+  "delete",
+  "keep",
+  "removeVersion",
+  "revoke",
+] as const;
 
 interface Request {
   readonly action: (typeof ACTIONS)[number];
@@ -172,13 +184,16 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
   }
 
   private act(instance: Instance, { action, name }: Request): void {
-    const { log, gateway } = instance;
+    const { store, log, gateway } = instance;
     if (action === "edit") this.edit(instance, name);
     else if (action === "replace")
       gateway.administration.beginReplace(name, { title: letterOf(++this.count) }, () => {});
     else if (action === "delete") gateway.administration.beginDelete(name, () => {});
     else if (action === "keep") log.execute({ type: "keep", name, label: "kept" }, () => {});
-    else log.execute({ type: "revoke", user: `${this.user++}` }, () => {});
+    else if (action === "removeVersion") {
+      const versionMs = store.documents.get(name)?.versions.at(-1)?.timeMs ?? 0;
+      log.execute({ type: "removeVersion", name, versionMs }, () => {});
+    } else log.execute({ type: "revoke", user: `${this.user++}` }, () => {});
   }
 
   /** Lets a user open a document, and write its title or type a letter a little later. */
