@@ -106,6 +106,21 @@ test("JSON of the wrong form is refused with its place", () => {
   assert.throws(() => write(editor, page({ type: "p", level: 1 })), /default.content\[0\] has the field "level"/);
 });
 
+test("the JSON of an editor that has a form of its own is refused, also for an empty document", () => {
+  const children = [{ type: "paragraph", version: 1, children: [{ type: "text", version: 1, text: "Hello" }] }];
+  const root = { type: "root", version: 1, direction: null, format: "", indent: 0, children };
+  assert.throws(() => write(new Y.Doc(), { root }), /Lexical's own JSON/);
+  assert.throws(() => write(new Y.Doc(), { root: { type: "doc", content: children } }), /has the field "version"/);
+  // Slate and BlockNote have an array of blocks.
+  assert.throws(() => write(new Y.Doc(), children), /must be an object with the roots/);
+
+  // What was read from a document can always be written back.
+  const editor = new Y.Doc();
+  for (const [key, value] of Object.entries(root)) editor.getMap("root").set(key, value);
+  write(editor, { root: { ...root, indent: 1 } });
+  assert.equal(editor.getMap("root").get("indent"), 1);
+});
+
 /** An update written by @y/y 14.0.0-rc.29, which has one kind of shared type for everything. */
 const YJS_14 = `ARMBACcBBG1ldGEEdGFncwQIAAEAA3cBYXcBYncBYycBBG1ldGEFb3duZXIEKAABBARuYW1lAXcDQW5uJwEEbWV0YQV0aXRsZQQE
 AAEGAlBshAEIAmFuRgEHBGJvbGQEdHJ1ZcYBCAEJBGJvbGQEbnVsbAcBBHJvd3MEKAABDQJpZAF9ASgBBW1peGVkAWsBfQEEAQVt

@@ -17,6 +17,7 @@ import { Draft, type Input } from "./draft.ts";
 import {
   branchJson,
   checkDepth,
+  contentOf,
   elementOf,
   type Form,
   formOf,
@@ -64,8 +65,12 @@ export function writeContent(doc: Doc, content: Json): void {
   if (content["type"] === "doc" && Array.isArray(content["content"])) {
     throw malformed('the content needs the name of its root, such as { "default": { "type": "doc", … } }');
   }
-  checkNesting(content, 0);
   const { store } = doc;
+  // Lexical's own JSON would be stored as a map with the key "children", which Lexical shows as an empty page.
+  if (isLexicalRoot(content["root"]) && !isLexicalRoot(contentOf(doc)["root"])) {
+    throw malformed("this is Lexical's own JSON: convert it to a Yjs update with @lexical/yjs, and pass that instead");
+  }
+  checkNesting(content, 0);
   const writer = new JsonWriter(doc);
   doc.transact(() => {
     for (const name of new Set([...doc.rootNames(), ...Object.keys(content)])) {
@@ -247,6 +252,11 @@ class JsonWriter {
     const { store } = this;
     return item !== undefined && store.kind(item) === TYPE ? (store.content[item] as Branch) : undefined;
   }
+}
+
+/** Whether a value is the root node of Lexical's `editorState.toJSON()`. */
+function isLexicalRoot(value: Json = null): boolean {
+  return isObject(value) && value["type"] === "root" && Array.isArray(value["children"]) && "version" in value;
 }
 
 /** Chooses the shared type for a new node. Lexical's nodes are recognised by `__type`, and Slate's by `type`. */
