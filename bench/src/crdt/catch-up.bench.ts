@@ -27,8 +27,8 @@ interface Pair {
   catchUp(): number;
   /** Makes an edit, and sends it in the way of a live connection. */
   live(edit: () => void): void;
-  /** Replaces the server's replica by one that is loaded from its stored bytes. */
-  restart(): void;
+  /** Saves the server's replica, makes an edit, and loads it again. The edit is stored as an appended update, or within the saved state. */
+  restart(edit: () => void, isAppended: boolean): void;
   values(): readonly [server: unknown, client: unknown];
 }
 
@@ -51,7 +51,13 @@ function quorate(observer: () => void): Pair {
       edit();
       client.merge(server.delta());
     },
-    restart: () => (server = Replica.decode(type, server.actor, server.encode())),
+    restart(edit, isAppended) {
+      server.delta();
+      const rows = [server.encode()];
+      server.onUpdate((update) => rows.push(update));
+      edit();
+      server = Replica.decode(type, server.actor, isAppended ? rows : server.encode());
+    },
     values: () => [server.value, client.value],
   };
 }
@@ -74,9 +80,8 @@ function yjs(observer: (path: unknown) => void): Pair {
       server.once("update", (update) => Y.applyUpdate(client, update));
       edit();
     },
-    restart() {
-      // Yjs keeps nothing in memory that makes its updates smaller, so a restart would change nothing.
-    },
+    // Yjs keeps nothing in memory that makes its updates smaller, so a restart would change nothing.
+    restart: (edit) => edit(),
     values: () => [items.toJSON(), client.getArray("list").toJSON()],
   };
 }
@@ -96,12 +101,12 @@ function loro(observer: () => void): Pair {
     remove: (index) => items.delete(index, 1),
     catchUp,
     live(edit) {
+      // This costs Loro less than a listener for its local updates does.
       edit();
       catchUp();
     },
-    restart() {
-      // Loro stores its whole history, so a restart would change nothing.
-    },
+    // Loro stores its whole history, so a restart would change nothing.
+    restart: (edit) => edit(),
     values: () => [server.toJSON(), client.toJSON()],
   };
 }
@@ -132,15 +137,19 @@ function measure(system: string, open: (observer: () => void) => Pair): void {
   microseconds(1000, (round) => live(1000 + round));
   samples.add(system, "CPU time for an edit to reach a connected client", microseconds(1000, live), "µs");
   missing("a missed edit, after 2,000 edits", () => pair.set(anywhere(4), "changed"));
-  missing("a missed edit, after 2,000 edits and a restart", () => {
-    pair.set(anywhere(5), "changed");
-    pair.restart();
-  });
-  const catchingUp = microseconds(100, (round) => {
+  const polled = (round: number): void => {
     pair.set(anywhere(round), `missed ${round}`);
     pair.catchUp();
-  });
-  samples.add(system, "CPU time for an edit and a catch-up", catchingUp, "µs");
+  };
+  missing("a missed edit, after a restart from appended updates", () =>
+    pair.restart(() => pair.set(anywhere(5), "changed"), true),
+  );
+  missing("a missed edit, after a restart from a saved state", () =>
+    pair.restart(() => pair.set(anywhere(6), "changed"), false),
+  );
+  // The warm-up also fills Quorate's log of recent changes, through which each catch-up has to go.
+  microseconds(1000, (round) => polled(1000 + round));
+  samples.add(system, "CPU time for an edit and a catch-up", microseconds(500, polled), "µs");
   assert.deepEqual(...pair.values());
   assert.ok(observed > 2000);
 }

@@ -5,8 +5,8 @@ import { test } from "node:test";
 
 import * as Y from "yjs";
 
+import { LOG_SIZE } from "./causal/change-log.ts";
 import { CausalContext } from "./causal/context.ts";
-import { MAX_REMOVALS } from "./causal/removals.ts";
 import { counter, list, lww, map, mapOf, Replica } from "./index.ts";
 import { History, LATEST, RELEASES, SEEDS } from "./releases.fixture.ts";
 
@@ -70,7 +70,8 @@ test("loading searches the state once, however many catch-ups have overwritten o
   for (let i = 0; i < 40; i++) {
     const { version } = server;
     server.mutate((items) => (i % 2 === 0 ? items.remove(i) : items.at(i).title.set("changed")));
-    log.push(server.encode(version));
+    // A server that has restarted has no log, so it cannot say where the removed dots were.
+    log.push(Replica.decode(todos, "restarted", server.encode()).encode(version));
   }
   const { mock } = t.mock.method(CausalContext.prototype, "has");
   Replica.decode(todos, "client", log.slice(0, 2));
@@ -78,6 +79,50 @@ test("loading searches the state once, however many catch-ups have overwritten o
   mock.resetCalls();
   assert.deepEqual(Replica.decode(todos, "client", log).value, server.value);
   assert.ok(mock.callCount() < 2 * withOne, `${mock.callCount()} dots were looked up, and ${withOne} for one catch-up`);
+});
+
+test("a catch-up looks at as many dots in a long list as in a short one, also through a relay that has restarted", (t) => {
+  const { mock } = t.mock.method(CausalContext.prototype, "hasCounter");
+  const [short, long] = [20, 3000].map((length) => {
+    const author = new Replica(todos, "author");
+    author.mutate((items) => {
+      for (let i = 0; i < length; i++) items.push().title.set(`item ${i}`);
+    });
+    const [client, rows] = [Replica.decode(todos, "client", author.encode()), [author.encode()]];
+    const direct = Replica.decode(todos, "direct", rows);
+    author.delta();
+    author.onUpdate((update) => rows.push(update));
+    author.mutate((items) => items.at(7).title.set("changed"));
+    author.mutate((items) => items.remove(3));
+    author.mutate((items) => items.move(5, 1));
+    author.mutate((items) => items.insert(9).title.set("new"));
+    const relay = Replica.decode(todos, "relay", rows);
+    mock.resetCalls();
+    direct.merge(author.encode(direct.version));
+    client.merge(relay.encode(client.version));
+    const lookups = mock.callCount();
+    assert.deepEqual([client.value, direct.value], [author.value, author.value]);
+    return lookups;
+  });
+  assert.equal(long, short);
+});
+
+test("catch-ups do not grow while replicas pass their insertions around a ring", () => {
+  const ring = ["a", "b", "c"].map((actor) => new Replica(todos, actor));
+  for (let i = 0; i < 300; i++) {
+    const [from, to] = [ring[i % 3]!, ring[(i + 1) % 3]!];
+    from.mutate((items) => items.push().title.set("new"));
+    const missed = from.encode(to.version);
+    assert.ok(missed.length < 300, `${missed.length} bytes in round ${i}`);
+    to.merge(missed);
+  }
+});
+
+test("a new replica is not sent the keys of what was removed", () => {
+  const author = new Replica(mapOf(lww.number), "author");
+  author.mutate((all) => all.at("secret").set(1));
+  author.mutate((all) => all.remove("secret"));
+  assert.doesNotMatch(new TextDecoder().decode(author.encode({})), /secret/);
 });
 
 test("one missed edit of a long list takes at most three times the bytes of Yjs, however long the history", () => {
@@ -106,18 +151,18 @@ test("one missed edit of a long list takes at most three times the bytes of Yjs,
   }
 });
 
-test("a replica that is further behind than the log of removals reaches still loses what was removed", () => {
+test("a replica that is further behind than the log of changes reaches still loses what was removed", () => {
   const type = mapOf(lww.number);
   const server = new Replica(type, "server");
   server.mutate((all) => ["gone", "kept"].forEach((key) => all.at(key).set(0)));
   const client = Replica.decode(type, "client", server.encode());
   server.mutate((all) => all.remove("gone"));
-  for (let i = 0; i < MAX_REMOVALS; i++) {
+  for (let i = 0; i < LOG_SIZE; i++) {
     server.mutate((all) => all.at("busy").set(i));
     server.delta();
   }
   client.merge(server.encode(client.version));
-  assert.deepEqual(client.value, { busy: MAX_REMOVALS - 1, kept: 0 });
+  assert.deepEqual(client.value, { busy: LOG_SIZE - 1, kept: 0 });
 });
 
 test("the sums of a garbage collection reach a replica that catches up, also from a restarted relay", () => {

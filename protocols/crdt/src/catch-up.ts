@@ -5,15 +5,18 @@
  * plus the older dots that have been removed or amended since. Its store holds only those of these dots that are still
  * live. So when the receiver merges the delta, it removes the context's other dots, and leaves alone all dots outside
  * the context.
+ *
+ * The log of recent changes (`causal/change-log.ts`) says which dots those are and where they lie, so neither side looks at anything
+ * else. Only for a version that the log does not reach back to, the sender searches its state, and so does the receiver.
  */
 
 import { type VersionVector } from "@quorate/clocks";
 
+import { LOG_SIZE, type Paths } from "./causal/change-log.ts";
 import { CausalContext } from "./causal/context.ts";
 import { pack, type PackedDot } from "./causal/dots.ts";
-import { MAX_REMOVALS } from "./causal/removals.ts";
 import { type State, Touched } from "./causal/state.ts";
-import { Leaf, type Store } from "./causal/stores.ts";
+import { type Key, Leaf, type Store } from "./causal/stores.ts";
 import { type Extract, type Incoming } from "./codec.ts";
 import { type AnyType } from "./types/type.ts";
 
@@ -23,33 +26,51 @@ export function changesSince(type: AnyType, state: State, version: VersionVector
   for (const [i, actor] of after.actors.entries()) {
     known.addRange(state.indexes.get(actor)!, 1, after.counters[i]!);
   }
-  const removals = state.removals.since(known);
-  const omitted = removals === undefined ? unchangedDots(type, state.root, known) : known.minus(setOf(removals));
+  // An empty replica needs the whole state anyway, and has no use for the keys of what was removed.
+  const missed = after.size === 0 ? undefined : state.log.since(known);
+  const omitted =
+    missed === undefined
+      ? unchangedDots(type, state.root, known)
+      : known.minus(setOf(missed.flatMap(({ removed }) => removed)));
   const context = state.context.minus(omitted);
-  const taken = state.taken.minus(known);
-  return { context, taken, written: state, after, touched: pathsTo(context, state.root) };
+  const touched = missed === undefined ? pathsTo(context, state.root) : new Touched();
+  for (const { paths } of missed ?? []) touched.add(paths);
+  // This call may come from within `mutate`, whose change is not in the log yet.
+  touched.add(state.paths);
+  return { context, taken: state.taken.minus(known), written: state, after, touched };
 }
 
-/** Logs what a state or delta removes, so that this replica can pass the removals on to replicas that catch up. */
-export function recordRemovals(state: State, { context, taken, unchanged }: Incoming): void {
+/** Logs a state or a delta that is about to be merged, so that this replica can pass it on to replicas that catch up. */
+export function recordMerge({ log }: State, { context, taken, unchanged, store: root }: Incoming): void {
   const causes = taken.indexes().map((index) => pack(index, taken.highest(index)));
-  const count = context.size - unchanged.size;
-  if (count === 0) return;
-  if (count > MAX_REMOVALS / 2) return state.removals.forget(causes);
-  const dots: PackedDot[] = [];
+  if (context.size > LOG_SIZE / 2) return log.forget(causes);
+  const removed: PackedDot[] = [];
   for (const index of context.indexes()) {
     context.eachRange(index, (from, to) => {
       for (let counter = from; counter <= to; counter++) {
-        if (!unchanged.has(pack(index, counter))) dots.push(pack(index, counter));
+        if (!unchanged.has(pack(index, counter))) removed.push(pack(index, counter));
       }
     });
   }
-  state.removals.record(causes, dots);
+  // The bytes do not say which path a removed dot had, so all of them count if there is one.
+  const hasRemovals = removed.length > 0;
+  const paths: Paths = [];
+  const visit = (store: Store, keys: readonly Key[]): void => {
+    if (store instanceof Leaf) {
+      if (hasRemovals || store.dots.length > 0) paths.push(...keys, false);
+      return;
+    }
+    if (hasRemovals && store.whole) paths.push(...keys, true);
+    store.children.forEach((child, key) => visit(child, [...keys, key]));
+  };
+  visit(root, []);
+  // Copy the arrays, because one that has grown by `push` takes several times the memory.
+  log.record({ causes, removed: removed.slice(), paths: paths.slice() });
 }
 
 /**
- * Lets several updates share one search for the dots that they remove. A catch-up does not say where those dots are
- * (see `pathsTo`), so joining it would visit the whole state. This function collects them in `removed` instead, and the
+ * Lets several updates share one search for the dots that they remove. A catch-up that was made without the log does not say where those dots
+ * are (see `pathsTo`), so joining it would visit the whole state. This function collects them in `removed` instead, and the
  * caller must purge them after its last join. The delay is safe because a removed dot never returns.
  */
 export function deferSearch(incoming: Incoming, removed: CausalContext): void {

@@ -19,7 +19,7 @@ import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
 import { join, Leaf, type Node, purge, type Store } from "./causal/stores.ts";
-import { changesSince, deferSearch, recordRemovals } from "./catch-up.ts";
+import { changesSince, deferSearch, recordMerge } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
@@ -115,8 +115,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       const incoming = replica.read(bytes);
       replica.checkReached(incoming.after);
       // The first update meets an empty state, so it has nothing to search.
-      if (i > 0) deferSearch(incoming, removed);
-      replica.take(incoming);
+      replica.take(incoming, i > 0 ? removed : undefined);
     }
     replica.purge(removed);
     replica.state.markPublished();
@@ -214,8 +213,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
    * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
    *
-   * @param bytes - One update, or an array of them in their order. A result of `encode` that overwrites or removes
-   *   something takes a pass over the whole state, but those in an array share one pass, and one call of each observer.
+   * @param bytes - One update, or an array of them in their order. A whole state, or a catch-up for a replica that was far behind,
+   *   takes a pass over this replica's state. Those in an array share one pass, and one call of each observer.
    * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
    * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay merged.
    */
@@ -347,8 +346,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       const editors = this.hasEdited ? length : length - 1;
       if (length > before && editors > this.limits.actors) throw tooManyActors(this.limits.actors);
       this.check(incoming, wallMs);
-      if (removed !== undefined) deferSearch(incoming, removed);
-      this.take(incoming);
+      this.take(incoming, removed);
       return true;
     } catch (error) {
       if (error instanceof CrdtError) this.state.uninternAfter(before);
@@ -365,11 +363,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     });
   }
 
-  private take(incoming: Incoming): void {
+  private take(incoming: Incoming, removed: CausalContext | undefined): void {
     const { context, taken, store, type, written } = incoming;
     const { state } = this;
     this.stored = type;
-    recordRemovals(state, incoming);
+    recordMerge(state, incoming);
+    if (removed !== undefined) deferSearch(incoming, removed);
     join(type, state.root, store, state.context, context);
     state.context.merge(context);
     state.taken.merge(taken);

@@ -57,9 +57,17 @@ export class Cursor {
     return store;
   }
 
-  private touch(): Touched {
+  /** Notes a change at this path for the next delta, for the log of changes, and for observers. */
+  private touch(isCleared: boolean = false): void {
+    const touched = this.touchPath();
+    if (isCleared) touched.clear();
+    this.state.paths.push(isCleared);
+  }
+
+  private touchPath(): Touched {
     if (this.parent === undefined) return this.state.touch();
-    const touched = this.parent.touch().touch(this.key);
+    const touched = this.parent.touchPath().touch(this.key);
+    this.state.paths.push(this.key);
     const node = this.parent.peekNode();
     if (node !== undefined) noteChange(node, this.key);
     return touched;
@@ -108,7 +116,7 @@ export class Cursor {
   clear(): void {
     const store = this.peek();
     if (store === undefined || isEmpty(store)) return;
-    this.touch().clear();
+    this.touch(true);
     eachDot(store, (dot) => this.state.cover(dot));
     if (store instanceof Leaf) store.clear();
     else {

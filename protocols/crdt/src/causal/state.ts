@@ -12,9 +12,9 @@ import { type Actor, compareActors, COUNTS, type Dot, VersionVector } from "@quo
 import { invariant } from "@quorate/kernel";
 
 import { PositionTable } from "../position-table.ts";
+import { ChangeLog, type Paths } from "./change-log.ts";
 import { CausalContext } from "./context.ts";
 import { indexOf, INDEXES, MAX_COUNTER, pack, type PackedDot } from "./dots.ts";
-import { Removals } from "./removals.ts";
 import { type Key, type Store } from "./stores.ts";
 
 /** Time of a write: milliseconds, and the count of a hybrid logical clock. Ties are broken by the greater actor. */
@@ -55,6 +55,22 @@ export class Touched {
     this.whole = true;
     this.children = undefined;
   }
+
+  /** Adds paths from the log of changes. */
+  add(paths: Readonly<Paths>): void {
+    let end: Touched | undefined;
+    for (const step of paths) {
+      if (step === true) (end ?? this).widen();
+      end = typeof step === "boolean" ? undefined : (end ?? this).touch(step);
+    }
+  }
+
+  /** Like {@link clear}, but keeps the paths below, because they may lead to dots that concurrent changes have added. */
+  private widen(): void {
+    if (this.whole) return;
+    this.whole = true;
+    this.children?.forEach((child) => child.widen());
+  }
 }
 
 export class State {
@@ -69,8 +85,10 @@ export class State {
    */
   readonly taken: CausalContext = new CausalContext();
   readonly root: Store;
-  /** What recent changes have removed, for replicas that catch up by version. */
-  readonly removals: Removals = new Removals();
+  /** The recent changes, for replicas that catch up by version. */
+  readonly log: ChangeLog = new ChangeLog();
+  /** The paths that the current change has touched so far. They go into the log at its end. */
+  readonly paths: Paths = [];
   /** The positions of all lists and trees in `root`. */
   readonly positions: PositionTable = new PositionTable();
 
@@ -103,7 +121,7 @@ export class State {
   private minted = 0;
   private changed = false;
   /** The dots that the current change has removed or amended. */
-  private covered: PackedDot[] = [];
+  private readonly covered: PackedDot[] = [];
 
   constructor(actor: Actor, root: Store) {
     this.actors = [actor];
@@ -152,9 +170,9 @@ export class State {
    */
   end(): boolean {
     if (this.changed && this.minted === 0) this.mint();
-    if (this.covered.length > 0) {
-      this.removals.record([pack(0, this.context.upTo(0))], this.covered);
-      this.covered = [];
+    if (this.changed) {
+      const causes = [pack(0, this.context.upTo(0))];
+      this.log.record({ causes, removed: this.covered.splice(0), paths: this.paths.splice(0) });
     }
     this.wallMs = undefined;
     return this.changed;
@@ -175,7 +193,7 @@ export class State {
   cover(dot: PackedDot): void {
     this.mustChange();
     this.pending.add(dot);
-    // An unsent dot need not go into the log of removals. No other replica has it, so every catch-up includes it
+    // An unsent dot need not go into the log as a removal. No other replica has it, so every catch-up includes it
     // anyway.
     if (!this.isUnsent(dot)) this.covered.push(dot);
   }
