@@ -70,6 +70,7 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   cursors: [20, { cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint, count: uint }],
   resent: [22, { publisher: actorCodec, dropped: uint, droppedAgeMs: uint, batches: list(agedBatch) }],
+  skipped: [23, { count: uint }],
   digest: [
     3,
     {

@@ -200,6 +200,7 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "cursors":
       case "resend":
       case "resent":
+      case "skipped":
         return this.messaging.onMessage(ctx, from, message, this.members);
       case "digest":
         return this.onDigest(ctx, from, message);

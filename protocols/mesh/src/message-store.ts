@@ -81,11 +81,12 @@ export class MessageStore {
   private readonly columns: Columns = new Columns();
   /** How many batches have been dropped. A batch's index in the columns is its position minus this number. */
   private offset = 0;
-  private readonly limitBytes: number;
+  private readonly keptBytes: number;
   private bytes = 0;
 
-  constructor(limitBytes: number) {
-    this.limitBytes = limitBytes;
+  /** @param keptBytes - The latest batches of this total size stay until they expire. The buffer may hold up to a third more. */
+  constructor(keptBytes: number) {
+    this.keptBytes = keptBytes;
   }
 
   get(publisher: Actor, first: number): MessageBatch | undefined {
@@ -98,7 +99,7 @@ export class MessageStore {
     if (this.indexOf(publisher, first) !== undefined) return;
     const bytes = batchBytes(batch);
     // When the buffer is full, free a quarter of it at once, so that the next batches fit without another eviction.
-    if (this.bytes + bytes > this.limitBytes) this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
+    if (this.bytes + bytes > (4 / 3) * this.keptBytes) this.dropWhile(() => this.bytes + bytes > this.keptBytes);
     const { columns } = this;
     const origin = this.origins.get(publisher) ?? { publisher, name, positions: new Map<number, number>() };
     this.origins.set(publisher, origin);

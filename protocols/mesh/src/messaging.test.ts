@@ -122,6 +122,7 @@ test("messages are delivered in order and once, and those that have arrived are 
   const a = new Peer("a").receive(2, 1, 1, 2, 4, 6);
   a.hear("p", { type: "resent", publisher: "p", dropped: 5, droppedAgeMs: 0, batches: [] });
   assert.deepEqual(a.got, [1, 2, "missed 1", 4, "missed 1", 6]);
+  assert.deepEqual(a.sent, [["p", { type: "skipped", count: 2 }]]);
 });
 
 test("a member asks for a missing message after a short wait, and gives up when nobody keeps it any more", () => {

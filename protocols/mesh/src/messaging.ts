@@ -9,7 +9,8 @@
  *    thus learns of a lost message even if no later one follows it.
  * 3. A member that lacks messages asks the publisher and another member in turn to `resend` them (mesh-R21). All
  *    members keep recent messages, so a message can outlive its publisher.
- * 4. If the messages are no longer kept, the member skips them and reports how many it has `missed` (mesh-R22).
+ * 4. If the messages are no longer kept, the member skips them and reports how many it has `missed`. It tells the publisher too
+ *    (mesh-R22).
  *
  * A message also waits for its publisher's earlier writes (mesh-R26), so that a subscriber which reads the data finds
  * them. And a member passes over the messages from before its start, however late it finds the mesh (mesh-R27).
@@ -53,8 +54,6 @@ type Members = ReadonlyMap<Actor, Member>;
 
 /** A member keeps messages for this many intervals, and waits equally long for a missing one. */
 const KEEP_INTERVALS = 60;
-/** The message buffer's size, as a multiple of `bufferBytes`. */
-const KEEP_BUFFERS = 8;
 /** Target size of a batch, and of the answer to a `resend` that does not ask for more. */
 const BATCH_BYTES = 128 << 10;
 /**
@@ -84,12 +83,12 @@ export class Messaging {
   private readonly blocked: Map<Actor, Dot> = new Map();
   private startedAt = 0;
 
-  constructor({ name, intervalMs, bufferBytes }: MeshConfig, replica: Writes) {
+  constructor({ name, intervalMs, bufferBytes, burstBytes = 6 * bufferBytes }: MeshConfig, replica: Writes) {
     this.replica = replica;
     this.name = name;
     this.keepMs = KEEP_INTERVALS * intervalMs;
     this.repairMs = Math.ceil(intervalMs / 4);
-    this.store = new MessageStore(KEEP_BUFFERS * bufferBytes);
+    this.store = new MessageStore(burstBytes);
   }
 
   get hasUnsent(): boolean {
@@ -171,6 +170,8 @@ export class Messaging {
       for (const actor of cursors.actors) this.learn(ctx, from, this.streamOf(actor), cursors.get(actor));
       return;
     }
+    if (message.type === "skipped")
+      return ctx.outputEagerly({ type: "undelivered", address: from, count: message.count });
     const { publisher } = message;
     if (message.type === "resend") return this.resend(ctx, from, message);
     const stream = this.streamOf(publisher);
@@ -182,7 +183,7 @@ export class Messaging {
     // If the first batch is history, so are the dropped messages before it, and they must not be reported as missed.
     const [first] = message.batches;
     if (isLost && !this.isHistory(stream, ctx.now - (first?.ageMs ?? 0)))
-      this.skip(ctx, publisher, stream, message.dropped);
+      this.skip(ctx, from, publisher, message.dropped);
     for (const { batch, ageMs } of message.batches) this.receive(ctx, from, batch, ageMs);
     // The answer has helped but was not enough, so ask for the next part at once.
     if (stream.cursor > before && stream.cursor < stream.known && !this.blocked.has(publisher)) {
@@ -317,14 +318,21 @@ export class Messaging {
     this.miss(ctx, publisher, stream, Math.min(next - 1, stream.known));
   }
 
-  /** Stops waiting for the messages up to `last`. Those that have arrived are delivered, and the others reported. */
-  private skip(ctx: Ctx, publisher: Actor, stream: Stream, last: number): void {
+  /**
+   * Stops waiting for the messages up to `last`, which their publisher at the address `from` has dropped. Those that have arrived are
+   * delivered, and the others are reported, here and to the publisher.
+   */
+  private skip(ctx: Ctx, from: NodeId, publisher: Actor, last: number): void {
+    const stream = this.streamOf(publisher);
+    let count = 0;
     while (stream.cursor < last) {
       const end = Math.min(last, this.store.firstAfter(publisher, stream.cursor) - 1);
       // The next batch is here, and only waits for its writes.
-      if (end === stream.cursor) return;
+      if (end === stream.cursor) break;
+      count += end - stream.cursor;
       this.miss(ctx, publisher, stream, end);
     }
+    if (count > 0) ctx.sendEagerly(from, { type: "skipped", count });
   }
 
   private miss(ctx: Ctx, publisher: Actor, stream: Stream, last: number): void {

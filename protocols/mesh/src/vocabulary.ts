@@ -30,6 +30,11 @@ export interface MeshConfig {
    * checkpointed until it has reached this size.
    */
   readonly bufferBytes: number;
+  /**
+   * How many bytes of the latest published messages a member keeps at least, in order to send them again. A burst of this size reaches
+   * every member, although the connections drop what they cannot queue. By default it is six times `bufferBytes`.
+   */
+  readonly burstBytes?: number;
   /** Whether the data is persisted. */
   readonly isDurable: boolean;
 }
@@ -138,6 +143,8 @@ export type MessagingMessage =
   /** The sequence number that the sender has reached for each publisher. */
   | { readonly type: "cursors"; readonly cursors: VersionVector }
   | Resend
+  /** Tells a publisher that the sender has had to skip this many of its messages. */
+  | { readonly type: "skipped"; readonly count: number }
   | {
       readonly type: "resent";
       readonly publisher: Actor;
@@ -293,6 +300,8 @@ export type MeshOutput =
   | ({ readonly type: "direct"; readonly name: string } & Publication)
   /** This member skips a publisher's next `count` messages, because they are no longer kept. */
   | { readonly type: "missed"; readonly publisher: Actor; readonly count: number }
+  /** The member at this address has skipped `count` of this member's messages, because they were no longer kept here. */
+  | { readonly type: "undelivered"; readonly address: NodeId; readonly count: number }
   /** This member's clock is at least this far ahead of most others', or behind them if the number is negative. */
   | { readonly type: "clock"; readonly aheadMs: number }
   /** The other members have pruned this one as absent. It continues under a new identity. */

@@ -38,7 +38,16 @@ export class MeshError extends QuorateError {
 
 /** A problem that does not stop the member. It goes to the `logger`, with its `reason` as a field. */
 export interface Warning {
-  readonly reason: "wrongSecret" | "wrongType" | "alone" | "missed" | "unreachable" | "timeout" | "lastCopy" | "clock";
+  readonly reason:
+    | "wrongSecret"
+    | "wrongType"
+    | "alone"
+    | "missed"
+    | "undelivered"
+    | "unreachable"
+    | "timeout"
+    | "lastCopy"
+    | "clock";
   readonly message: string;
   /** The other end of the connection that the warning is about, if it is about one. */
   readonly address?: string;

@@ -60,7 +60,7 @@ export class LocalMember {
   private stopping: Promise<void> | undefined;
 
   constructor(settings: MeshSettings, events: MemberEvents) {
-    const { name, tags, seeds, pruneAfterMs, dataDir } = settings;
+    const { name, tags, seeds, pruneAfterMs, burstBytes, dataDir } = settings;
     this.settings = settings;
     this.events = events;
     this.intervalMs = Math.min(1000, Math.floor(pruneAfterMs / 20));
@@ -72,6 +72,7 @@ export class LocalMember {
       pruneAfterMs,
       intervalMs: this.intervalMs,
       bufferBytes: BUFFER_BYTES,
+      burstBytes,
       isDurable: dataDir !== undefined,
     });
   }

@@ -64,7 +64,7 @@ export interface MeshEvents {
   update: [member: Member];
   /**
    * This many published messages, of any topics, will never reach this member, because it was cut off for longer than
-   * the others keep them. Reload whatever the messages keep up to date. Without a listener, this is logged as a warning.
+   * the others keep them, or because a burst has exceeded `burstBytes`. Reload whatever the messages keep up to date. Without a listener, this is logged as a warning.
    */
   missed: [count: number];
   /**
@@ -239,7 +239,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    *
    * Each subscriber receives this member's messages in order and at most once, and only after this member's earlier
    * writes have reached the subscriber's member. Lost messages are sent again for up to a
-   * minute. A member that still lacks them then gets the `missed` event. If this process crashes right after the call,
+   * minute, as far as they fit into `burstBytes`. A member that still lacks them then gets the `missed` event, and this one logs a
+   * warning with the reason `undelivered`. If this process crashes right after the call,
    * the message may reach nobody.
    * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
    * @throws TypeError for a value that JSON would change; RangeError if it is too large; MeshError `closed` after `close`.
@@ -459,6 +460,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (output.type === "messages") return this.topics.deliver(output.batch);
     if (output.type === "direct") return this.topics.deliver({ name: output.name, messages: [output] });
     if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
+    if (output.type === "undelivered") return this.warn(undeliveredWarning(output.address, output.count));
     if (output.type === "clock") return this.warn(clockWarning(output.aheadMs));
     if (output.type === "pruned") {
       // A new member that has first taken a stale seed's state has nothing of its own to lose.
@@ -561,6 +563,13 @@ function withSources(error: unknown, sources: readonly string[]): unknown {
     `${error.summary}. The seeds that have it advertise ${sources.join(", ")}. ${advice}`,
     "never",
   );
+}
+
+function undeliveredWarning(address: string, count: number): Warning {
+  return {
+    reason: "undelivered",
+    message: `${count} messages that this member has published will never reach ${address}, which was cut off or too far behind; publish more slowly, or raise burstBytes`,
+  };
 }
 
 function clockWarning(aheadMs: number): Warning {

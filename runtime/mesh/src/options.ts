@@ -46,6 +46,11 @@ export interface MeshOptions extends CallOptions {
    */
   readonly pruneAfterMs?: number | undefined;
   /**
+   * The largest burst of published messages that arrives whole, in bytes, with 128 added for each message. The default is 96 MiB. Every
+   * member keeps the last minute's messages up to this size, and at times a third more, so give all members the same value.
+   */
+  readonly burstBytes?: number | undefined;
+  /**
    * Receives the problems that do not stop the member, such as a seed that does not answer. Each line has a `reason`
    * field. By default, they are printed to the console.
    */
@@ -74,6 +79,7 @@ export interface MeshSettings {
   readonly secrets: readonly string[];
   readonly dataDir: string | undefined;
   readonly pruneAfterMs: number;
+  readonly burstBytes: number;
   readonly logger: Log;
   readonly timeoutMs: number | undefined;
 }
@@ -90,6 +96,7 @@ const OPTIONS: OptionNames<MeshOptions> = {
   advertise: true,
   dataDir: true,
   pruneAfterMs: true,
+  burstBytes: true,
   logger: true,
   signal: true,
   timeoutMs: true,
@@ -101,7 +108,15 @@ const OPTIONS: OptionNames<MeshOptions> = {
  */
 export function meshSettings(options: MeshOptions): MeshSettings {
   checkCall(options, OPTIONS);
-  const { name, secret, dataDir, pruneAfterMs = 86_400_000, logger = consoleLog, timeoutMs } = options;
+  const {
+    name,
+    secret,
+    dataDir,
+    pruneAfterMs = 86_400_000,
+    burstBytes = 96 << 20,
+    logger = consoleLog,
+    timeoutMs,
+  } = options;
   checkLogger(logger);
   check(isText(name) && Buffer.byteLength(name) <= 256, "name must be a string of 1 to 256 bytes");
   const secrets = secret === undefined ? [] : [secret].flat();
@@ -111,6 +126,8 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   );
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
   checkWholeNumber("pruneAfterMs", pruneAfterMs, 2000);
+  // The buffer must have room for the largest message.
+  checkWholeNumber("burstBytes", burstBytes, 1 << 20);
   check(Array.isArray(options.seeds ?? []), "seeds must be an array of host:port");
   const seeds = (options.seeds ?? []).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
   const listen = addressOf("listen", options.listen ?? (secret === undefined ? "127.0.0.1" : "::"), DEFAULT_PORT);
@@ -132,6 +149,7 @@ export function meshSettings(options: MeshOptions): MeshSettings {
     secrets,
     dataDir,
     pruneAfterMs,
+    burstBytes,
     logger,
     timeoutMs,
   };

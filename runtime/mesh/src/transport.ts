@@ -71,7 +71,10 @@ const CONNECT_MS = 10_000;
 const IDLE_MS = 30_000;
 /** The size limit for a message. It is large because a message may contain the whole state. */
 const FRAME_BYTES = 256 << 20;
-/** Messages to a slow member are dropped while more than this many bytes are unsent. Protocols tolerate that (K3). */
+/**
+ * Messages to a member are dropped while more than this many bytes are unsent. The protocols repair that (K3). A larger burst thus
+ * waits once, in the buffer of recent messages, and not in a queue for each member.
+ */
 const UNSENT_BYTES = 32 << 20;
 /**
  * After this many receipts in a row, a seed has had enough time to connect back to a joining member. A seed that has
