@@ -56,6 +56,7 @@ const LAYERS = {
   "runtime/host": ["kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
   "runtime/mesh": [
     "kernel",
+    "protocols/clocks",
     "protocols/mesh",
     "runtime/calls",
     "runtime/net",

@@ -4,22 +4,26 @@
 const MAX_DEPTH = 500;
 const ORDINARY = { writable: true, enumerable: true, configurable: true } as const;
 
+type JsonClass = Function & { readonly prototype: { toJSON(): Json } };
+
 /**
  * Returns a deep copy of `value`. Properties with the value `undefined` are left out.
  * @param path - Where the value is located. Error messages begin with this path.
+ * @param accepted - A class whose instances are replaced by their JSON form, because that serves the caller just as well.
  * @throws TypeError if JSON would change the value.
  */
-export function jsonCopy<T>(value: T, path: readonly string[]): T {
-  // The cast is safe because the copy has the same structure as the value.
-  return value === undefined ? value : (copyAt(value, [...path]) as T);
+export function jsonCopy<T>(value: T, path: readonly string[], accepted?: JsonClass): T {
+  // The cast is safe because the copy has the same structure as the value, except where the caller has accepted a change.
+  return value === undefined ? value : (copyAt(value, [...path], accepted) as T);
 }
 
-function copyAt(value: unknown, path: (string | number)[]): unknown {
+function copyAt(value: unknown, path: (string | number)[], accepted?: JsonClass): unknown {
   if (path.length > MAX_DEPTH) throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return value;
-  if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path));
+  if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path, accepted));
   if (!isPlain(value)) {
+    if (accepted !== undefined && value instanceof accepted) return accepted.prototype.toJSON.call(value);
     const what = value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
     throw new TypeError(`${path.join(".")} is ${what}, which JSON does not preserve`);
   }
@@ -28,7 +32,7 @@ function copyAt(value: unknown, path: (string | number)[]): unknown {
   for (const key of Object.keys(value)) {
     const item = value[key];
     if (item === undefined) continue;
-    const child = childAt(item, key, path);
+    const child = childAt(item, key, path, accepted);
     // Assigning to `__proto__` would replace the copy's prototype, so define the property explicitly.
     if (key === "__proto__") Object.defineProperty(copy, key, { ...ORDINARY, value: child });
     else copy[key] = child;
@@ -36,9 +40,9 @@ function copyAt(value: unknown, path: (string | number)[]): unknown {
   return copy;
 }
 
-function childAt(item: unknown, key: string | number, path: (string | number)[]): unknown {
+function childAt(item: unknown, key: string | number, path: (string | number)[], accepted?: JsonClass): unknown {
   path.push(key);
-  const copy = copyAt(item, path);
+  const copy = copyAt(item, path, accepted);
   path.pop();
   return copy;
 }

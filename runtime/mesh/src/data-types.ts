@@ -3,6 +3,7 @@
  * are local and synchronous.
  */
 
+import { VersionVector } from "@quorate/clocks";
 import { checkOptionNames, type Json, jsonCopy, type OptionNames, refuseOptions, shownValue } from "@quorate/kernel";
 import {
   type Collection,
@@ -159,7 +160,7 @@ export class NamedValue {
   encode(value: unknown): string {
     const name = nameOf(this.collection);
     if (value === undefined) throw new TypeError(`the value of "${name}" is undefined`);
-    return checkSize(`the value of "${name}"`, JSON.stringify(jsonCopy(value, [name])), VALUE_BYTES);
+    return checkSize(`the value of "${name}"`, jsonOf(value, name), VALUE_BYTES);
   }
 }
 
@@ -407,4 +408,12 @@ function byWriter(entries: readonly Entry[]): readonly Entry[] {
 
 function compare(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
+}
+
+/**
+ * Returns a value as JSON text. A replica's version is the one class that may occur in it, because `encode` takes its JSON form too.
+ * @throws TypeError if JSON would change the value in another way. The message begins with `name`.
+ */
+export function jsonOf(value: unknown, name: string): string {
+  return JSON.stringify(jsonCopy(value, [name], VersionVector));
 }

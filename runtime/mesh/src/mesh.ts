@@ -242,7 +242,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * minute, as far as they fit into `burstBytes`. A member that still lacks them then gets the `missed` event, and this one logs a
    * warning with the reason `undelivered`. If this process crashes right after the call,
    * the message may reach nobody.
-   * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
+   * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB. A replica's `version` counts as JSON, and arrives as a plain object.
    * @throws TypeError for a value that JSON would change; RangeError if it is too large; MeshError `closed` after `close`.
    * @example
    * mesh.publish("invalidate", { key: "user/7" });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 
+import { VersionVector } from "@quorate/clocks";
 import { until } from "@quorate/testkit/wait";
 
 import type { Mesh } from "./mesh.ts";
@@ -72,6 +73,16 @@ test("the compiler checks topics and messages against the types that were given 
   a.publish("news", "Hi");
   // Functions that take any mesh, such as `createAdapter`, accept this one.
   assert.ok(a satisfies Mesh);
+});
+
+test("a version travels as its JSON form, also within a message or a register", async (t) => {
+  const [a, version, inbox] = [await member(t, "a"), VersionVector.of([["ada", 2]]), [] as unknown[]];
+  a.subscribe("t", (message) => inbox.push(message));
+  a.publish("t", version);
+  a.publish("t", { versions: [version] });
+  a.register<unknown>("r").set(version);
+  await until(() => inbox.length === 2);
+  assert.deepEqual([...inbox, a.register("r").values], [{ ada: 2 }, { versions: [{ ada: 2 }] }, [{ ada: 2 }]]);
 });
 
 test("invalid messages and tags are rejected", async (t) => {

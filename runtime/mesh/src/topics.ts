@@ -1,11 +1,11 @@
 /** The local side of publish and subscribe: it encodes the application's messages, and calls its subscribers. */
 
 import { notify } from "@quorate/calls";
-import { checkFunction, jsonCopy, MultiMap } from "@quorate/kernel";
+import { checkFunction, MultiMap } from "@quorate/kernel";
 import type { MessageBatch, Publication } from "@quorate/mesh";
 import type { Log } from "@quorate/net/log";
 
-import { checkKey } from "./data-types.ts";
+import { checkKey, jsonOf } from "./data-types.ts";
 
 /** Receives a message, and the name of the member that published it. */
 export type Subscriber<T> = (message: T, publisher: string) => void;
@@ -23,7 +23,7 @@ const MESSAGE_BYTES = 512 << 10;
 export function publicationOf(topic: string, message: unknown): Publication {
   checkKey("a topic", topic);
   if (message === undefined) throw new TypeError(`the message for "${topic}" is undefined`);
-  const data = message instanceof Uint8Array ? new Uint8Array(message) : JSON.stringify(jsonCopy(message, ["message"]));
+  const data = message instanceof Uint8Array ? new Uint8Array(message) : jsonOf(message, "message");
   const bytes = Buffer.byteLength(data);
   if (bytes <= MESSAGE_BYTES) return { topic, data };
   const limit = `the limit is ${MESSAGE_BYTES}`;
