@@ -47,6 +47,7 @@ const REREAD_BYTES = 8 << 20;
 
 export class ClusterLog implements DocumentLog {
   readonly quota: Quota;
+  readonly pauseMs: number = 0;
   readonly unreachable: string = "this node cannot reach a majority of the members";
   private readonly options: ClusterLogOptions;
   private readonly partBytes: number;

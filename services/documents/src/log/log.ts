@@ -21,6 +21,8 @@ export interface LogListener {
 
 export interface DocumentLog {
   readonly quota: Quota;
+  /** The least time between two submissions of edits. */
+  readonly pauseMs: number;
   /** Number of calls that have no outcome yet. */
   readonly size: number;
   /** The time of the log's clock, in milliseconds since 1970. */

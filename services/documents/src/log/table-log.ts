@@ -65,6 +65,8 @@ const UNKNOWN = { type: "unknown", reason: "failed" } as const;
 
 export class TableLog implements DocumentLog {
   readonly quota: Quota = new Quota({ memoryBytes: 0 }, {}, { quotaBytes: DOCUMENT_BYTES });
+  /** The application shares the database, so an instance commits edits at most 50 times a second, however many people type. */
+  readonly pauseMs: number = 20;
   readonly fault: string = "";
   readonly unreachable: string = "this instance cannot read or write the document in its database: see its log";
   readonly peers: TablePeers;

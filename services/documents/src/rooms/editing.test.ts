@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Quota, systemClock } from "@quorate/service";
 import { until } from "@quorate/testkit/wait";
 
+import type { DocumentLog } from "../log/log.ts";
 import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
+import { DocumentStore } from "../state/document-store.ts";
+import { rowOf } from "../storage/rows.ts";
+import { Editing } from "./editing.ts";
 
 test("edits that follow each other closely share entries of the log", { timeout: 20_000 }, async (t) => {
   const { url, documents, group } = await startDocuments(t);
@@ -18,6 +23,25 @@ test("edits that follow each other closely share entries of the log", { timeout:
   }
   await until(() => documents.documents.get("a")?.edits === EDITS);
   assert.ok(group.status().lastIndex - before < EDITS / 2);
+});
+
+test("an edit waits for no timer, unless earlier ones are being stored", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const [replies, turn] = [[] as Parameters<DocumentLog["execute"]>[1][], [] as (() => void)[]];
+  const clock = { ...systemClock, now: () => 0, soon: (task: () => void) => (turn.push(task), () => {}) };
+  const execute: DocumentLog["execute"] = (_command, reply) => void replies.push(reply);
+  const quota = new Quota({ memoryBytes: 0 }, {}, { quotaBytes: Infinity });
+  const editing = new Editing(new DocumentStore(), { quota, pauseMs: 0, execute } as DocumentLog, clock, () => {});
+  /** Runs a step and the rest of its turn, and returns how many commands the log has got so far. */
+  const commandsAfter = (step: () => void): number => {
+    step();
+    for (const task of turn.splice(0)) task();
+    return replies.length;
+  };
+  const edit = () => editing.store({ name: "a", schema: 0, isFirst: false, update: rowOf({ text: "x" })! }, () => {});
+  const finish = () => replies.at(-1)!({ type: "done", result: { type: "edits", results: [] } });
+  const wait = () => t.mock.timers.tick(20);
+  assert.deepEqual([edit, finish, edit, edit, edit, finish, edit, wait].map(commandsAfter), [1, 1, 2, 2, 2, 3, 3, 4]);
 });
 
 test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {

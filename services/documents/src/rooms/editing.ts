@@ -40,10 +40,10 @@ const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be 
 const PASSES = 200_000_000;
 
 /**
- * Minimum interval between two submissions to the log. All edits of one submission share a log entry and a disk sync.
- * An edit after a pause is submitted at once.
+ * Edits that arrive while earlier ones are being stored are collected, and then share a log entry and a disk sync. They wait at most
+ * this long, so that a long or stuck command does not hold up the other documents.
  */
-const SUBMIT_MS = 20;
+const COLLECT_MS = 20;
 
 /** A batch of edits that is larger than this is split into several commands. */
 export const COMMAND_BYTES: number = 256 << 10;
@@ -63,6 +63,8 @@ export class Editing {
   /** The edits collected since the last submission. Each inner array must stay together in one command. */
   private readonly gathered: Submitted[][] = [];
   private submittedMs = -Infinity;
+  /** Number of commands with edits that have no outcome yet. */
+  private running = 0;
   private readonly submission: NextRun;
 
   constructor(documents: DocumentStore, log: DocumentLog, clock: Clock, count: (outcome: EditOutcome["type"]) => void) {
@@ -71,7 +73,8 @@ export class Editing {
     this.quota = log.quota;
     this.clock = clock;
     this.count = count;
-    const schedule = { clock, atEnd: (run: () => void) => run() };
+    // Wait for the rest of this turn's input, so that edits which arrive together are stored together.
+    const schedule = { clock, atEnd: (run: () => void) => void clock.soon(run) };
     this.submission = new NextRun(schedule, () => this.submit());
   }
 
@@ -166,7 +169,7 @@ export class Editing {
     } finally {
       if (accepted.length > 0) {
         this.gathered.push(accepted);
-        this.submission.at(this.submittedMs + SUBMIT_MS);
+        this.schedule();
       }
     }
   }
@@ -178,6 +181,11 @@ export class Editing {
   private mayBeCopy(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
     return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
+  }
+
+  private schedule(): void {
+    if (this.gathered.length > 0)
+      this.submission.at(this.submittedMs + (this.running > 0 ? COLLECT_MS : this.log.pauseMs));
   }
 
   private submit(): void {
@@ -198,11 +206,17 @@ export class Editing {
 
   private execute(edits: Submitted[]): void {
     const command = { type: "edits", edits: edits.map(({ edit }) => edit) } as const;
-    let bytes = bytesOf(edits);
+    const bytes = bytesOf(edits);
+    let hasEnded = false;
+    this.running++;
     this.log.execute(command, (outcome) => {
-      this.quota.release(bytes);
-      // Reset `bytes` so that the quota is released only once. This callback is called a second time if it throws.
-      bytes = 0;
+      // This callback is called a second time if it throws.
+      if (!hasEnded) {
+        hasEnded = true;
+        this.quota.release(bytes);
+        this.running--;
+        this.schedule();
+      }
       const results = resultsOf(outcome);
       let at = 0;
       // Remove each edit from the list before calling its `onOutcome`. If that throws, this callback runs again, and
