@@ -16,7 +16,8 @@ const UPDATE = 2;
 /** Connections that are opened at the same time. */
 const AT_ONCE = 50;
 const WRITERS = 10;
-const STEP_MS = 10;
+/** People type independently, so their letters must not leave in bursts, in which each would wait for the others. */
+const STEP_MS = 1;
 /** Upper bound on a client's number of edits. An edit is identified by the key `client * CLOCKS + clock`. */
 const CLOCKS = 2 ** 21;
 /** The info byte of a Yjs struct that holds text and has both a left and a right neighbour. */

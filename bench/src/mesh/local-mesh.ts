@@ -6,7 +6,10 @@ import { Mesh } from "quorate/mesh";
 const logger = { debug() {}, info() {}, warn() {}, error: console.error };
 
 export function joined(seeds: readonly Mesh[]): Promise<Mesh> {
-  const addresses = seeds.map(({ address }) => address);
+  return joinedAt(seeds.map(({ address }) => address));
+}
+
+export function joinedAt(addresses: readonly string[]): Promise<Mesh> {
   // With hundreds of seeds, this one thread makes both sides of every handshake, which can take longer than the default.
   return Mesh.join({ name: "member", listen: "127.0.0.1:0", seeds: addresses, logger, timeoutMs: 300_000 });
 }

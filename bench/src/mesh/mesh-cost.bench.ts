@@ -12,7 +12,7 @@
  *     npm run bench -w bench -- mesh-cost [--beside DIR]
  */
 
-import { execFileSync, fork } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import { createRequire } from "node:module";
@@ -26,6 +26,7 @@ import { until } from "@quorate/testkit/wait";
 import { CHECKOUTS } from "../package/installed.ts";
 import { percentile } from "../report.ts";
 import { Samples, setting } from "../samples.ts";
+import { Controlled } from "./controlled.ts";
 import type { Commands, Filling } from "./mesh-member.ts";
 
 const { values: flags } = parseArgs({
@@ -43,22 +44,8 @@ const modules = CHECKOUTS.map(
   ([name, checkout]) => [name, createRequire(path.join(checkout, "package.json")).resolve("quorate/mesh")] as const,
 );
 
-class Member {
-  private readonly child;
-  private readonly calls: ((value: never) => void)[] = [];
-
-  constructor(module: string) {
-    this.child = fork(new URL("mesh-member.js", import.meta.url), [module]);
-    this.child.on("message", ({ id, value }: { id: number; value: never }) => this.calls[id]!(value));
-  }
-
-  call<K extends keyof Commands>(name: K, ...args: Parameters<Commands[K]>): Promise<Awaited<ReturnType<Commands[K]>>> {
-    return new Promise((resolve) => this.child.send({ id: this.calls.push(resolve) - 1, name, args }));
-  }
-
-  stop(): void {
-    this.child.kill();
-  }
+function startMember(module: string): Controlled<Commands> {
+  return new Controlled(new URL("mesh-member.js", import.meta.url), [module]);
 }
 
 /** Returns by how many bytes the keys raise Redis's `used_memory`. */
@@ -93,7 +80,7 @@ async function redisBytes(type: Filling): Promise<number> {
 
 /** Fills a mesh of two members and adds a third. Returns the growth of the member that grew most, with its buffers. */
 async function meshMemory(module: string, type: Filling): Promise<{ bytes: number; pauseMs: number }> {
-  const [writer, reader, late] = [new Member(module), new Member(module), new Member(module)];
+  const [writer, reader, late] = [startMember(module), startMember(module), startMember(module)];
   const { address } = await writer.call("join", []);
   await reader.call("join", [address]);
   const measure = (): Promise<number[]> => Promise.all([writer, reader].map((member) => member.call("usedBytes")));
@@ -106,8 +93,8 @@ async function meshMemory(module: string, type: Filling): Promise<{ bytes: numbe
 }
 
 async function incrementCost(module: string): Promise<{ cpuMs: number; latenciesMs: Float64Array }> {
-  const members = Array.from({ length: MEMBERS }, () => new Member(module));
-  const all = <T>(call: (member: Member) => Promise<T>): Promise<T[]> => Promise.all(members.map(call));
+  const members = Array.from({ length: MEMBERS }, () => startMember(module));
+  const all = <T>(call: (member: Controlled<Commands>) => Promise<T>): Promise<T[]> => Promise.all(members.map(call));
   const { address } = await members[0]!.call("join", []);
   await Promise.all(members.slice(1).map((member) => member.call("join", [address])));
   await until("all have joined", async () =>

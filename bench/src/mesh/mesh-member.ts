@@ -6,6 +6,8 @@ import { setImmediate, setTimeout } from "node:timers/promises";
 import { usedBytes } from "@quorate/testkit/memory";
 import type * as MeshModule from "quorate/mesh";
 
+import { obey } from "./controlled.ts";
+
 // The module's URL is an argument, so that the same code can measure another checkout.
 const { Mesh } = (await import(process.argv[2]!)) as typeof MeshModule;
 let mesh: MeshModule.Mesh;
@@ -74,8 +76,4 @@ const commands: Commands = {
   usedBytes,
 };
 
-process.on("disconnect", () => process.exit());
-process.on("message", ({ id, name, args }: { id: number; name: keyof Commands; args: unknown[] }) => {
-  const result: unknown = Reflect.apply(commands[name], undefined, args);
-  void Promise.resolve(result).then((value) => process.send!({ id, value }));
-});
+obey(commands);

@@ -1,17 +1,20 @@
 /**
  * Measures the processor time and the delay of a delivered message, in the mesh and with Redis.
  *
- * All members or clients run in this process, over real connections, and every one subscribes and publishes messages of
- * 100 bytes at a steady rate. Redis's cost includes its server and its `ioredis` clients, without TLS. The delays
- * leave out what a member delivers to itself, because the mesh needs no network for that. Each figure is the
- * median of five rounds, in which the two take turns. `--rates 5,200` chooses how many messages each member publishes in a
- * second, `--members 3,12` the sizes, and `--quick` runs one short round.
+ * Each member, and each pair of `ioredis` clients, is a process of its own, as the instances of an application are. Every one subscribes,
+ * and publishes messages of 100 bytes at a steady rate. Redis runs without TLS.
+ *
+ * A dozen busy processes need more cores than a small machine has, and a delay would then show the queue for a core. So only two of them
+ * are measured, and the others run at the lowest priority and supply the load. The delay is that of the messages between those two. The
+ * processor time is theirs, plus their share of the Redis server's, for each message that they receive.
+ *
+ * Each figure is the median of five rounds, in which the two systems take turns. `--rates 5,200` chooses how many messages each member
+ * publishes in a second, `--members 3,12` the sizes, and `--quick` runs one short round.
  *
  *     npm run bench -w bench -- mesh-messages
  */
 
-import { createRequire } from "node:module";
-import { setTimeout } from "node:timers/promises";
+import os from "node:os";
 import { parseArgs } from "node:util";
 
 import { ownAddress } from "@quorate/testkit/addresses";
@@ -21,7 +24,8 @@ import { until } from "@quorate/testkit/wait";
 
 import { percentile } from "../report.ts";
 import { OURS, Samples, setting } from "../samples.ts";
-import { closeAll, cpuMsOf, meshOf } from "./local-mesh.ts";
+import type { Commands } from "./bus-member.ts";
+import { Controlled } from "./controlled.ts";
 
 const { values: flags } = parseArgs({
   strict: false,
@@ -34,97 +38,63 @@ const SIZES = String(flags.members ?? "3,12")
   .split(",")
   .map(Number);
 const [ROUNDS, ROUND_MS] = flags.quick ? [1, 300] : [setting("ROUNDS", 5), setting("MS", 1000)];
-const PADDING = "x".repeat(56);
-
-interface Message {
-  readonly sentMs: number;
-  /** The index of the publisher. */
-  readonly from: number;
-}
+/** The number of members that keep their priority, and are measured. */
+const MEASURED = 2;
+/** The members begin a round this long after they are told to, so that all have heard of it by then. */
+const NOTICE_MS = 50;
 
 interface Bus {
-  readonly publishers: readonly ((message: Message) => void)[];
-  /** The processor time in ms that a server outside this process has used so far. */
-  serverMs(): Promise<number>;
-  close(): Promise<unknown>;
+  readonly members: readonly Controlled<Commands>[];
+  readonly server?: Program;
 }
 
-/** The part of `ioredis` that this benchmark uses. */
-interface RedisClient {
-  publish(channel: string, message: string): Promise<unknown>;
-  subscribe(channel: string): Promise<unknown>;
-  on(event: "message", listener: (channel: string, message: string) => void): void;
-  info(section: string): Promise<string>;
-  quit(): Promise<unknown>;
-}
-
-let delaysMs: number[] = [];
-let delivered = 0;
-
-function onMessage(to: number, { from, sentMs }: Message): void {
-  delivered++;
-  if (to !== from) delaysMs.push(performance.now() - sentMs);
+function startMembers(size: number): Controlled<Commands>[] {
+  return Array.from({ length: size }, () => new Controlled<Commands>(new URL("bus-member.js", import.meta.url)));
 }
 
 async function meshBus(size: number): Promise<Bus> {
-  const members = await meshOf(size);
-  // The cast is safe because only the publishers below use this topic.
-  for (const [at, mesh] of members.entries()) mesh.subscribe("news", (message) => onMessage(at, message as Message));
-  const publishers = members.map((mesh) => (message: Message) => mesh.publish("news", message));
-  return { publishers, serverMs: () => Promise.resolve(0), close: () => closeAll(members) };
+  const [members, seeds] = [startMembers(size), [] as string[]];
+  for (const member of members) seeds.push(await member.call("joinMesh", seeds.slice(0, 3)));
+  for (const member of members) await until("all know each other", async () => (await member.call("members")) === size);
+  return { members };
 }
 
 async function redisBus(size: number): Promise<Bus> {
   const host = ownAddress();
   const server = new Program(peerFile("redis", "env/bin/redis-server"), ["--bind", host, "--save", ""]);
   await server.prints(/Ready to accept/);
-  const Redis = createRequire(`${peerFile("redis-adapter", "node_modules")}/`)("ioredis") as new (
-    options: object,
-  ) => RedisClient;
-  const clients = Array.from({ length: 2 * size }, () => new Redis({ host }));
-  for (const [at, client] of clients.slice(size).entries()) {
-    client.on("message", (_channel, text) => onMessage(at, JSON.parse(text) as Message));
-    await client.subscribe("news");
-  }
-  return {
-    publishers: clients
-      .slice(0, size)
-      .map((client) => (message) => void client.publish("news", JSON.stringify(message))),
-    async serverMs() {
-      const times = (await clients[0]!.info("cpu")).matchAll(/^used_cpu_(?:sys|user):([\d.]+)/gm);
-      return [...times].reduce((sum, [, seconds]) => sum + 1000 * Number(seconds), 0);
-    },
-    close: () => Promise.all(clients.map((client) => client.quit())).then(() => server.killed()),
-  };
+  const members = startMembers(size);
+  await Promise.all(members.map((member) => member.call("connectToRedis", host)));
+  return { members, server };
 }
 
 /** Publishes for one round, and waits for every delivery. The members publish in turn, so that they are evenly spread. */
-async function round(bus: Bus, rate: number): Promise<{ us: number; medianMs: number; p99Ms: number }> {
-  const { publishers } = bus;
-  const total = Math.ceil((ROUND_MS / 1000) * rate) * publishers.length;
-  [delaysMs, delivered] = [[], 0];
-  const serverMs = await bus.serverMs();
-  const ownMs = await cpuMsOf(async () => {
-    const startMs = performance.now();
-    for (let i = 0; i < total; i++) {
-      const waitMs = startMs + (i * ROUND_MS) / total - performance.now();
-      if (waitMs > 0) await setTimeout(waitMs);
-      const message = { sentMs: performance.now(), from: i % publishers.length, padding: PADDING };
-      publishers[message.from]!(message);
-    }
-    await until("all messages are delivered", () => delivered === total * publishers.length);
-  });
-  const us = (1000 * (ownMs + (await bus.serverMs()) - serverMs)) / delivered;
-  const sorted = Float64Array.from(delaysMs);
-  return { us, medianMs: percentile(sorted, 0.5), p99Ms: percentile(sorted, 0.99) };
+async function round({ members }: Bus, rate: number): Promise<{ us: number; medianMs: number; p99Ms: number }> {
+  const [size, count, intervalMs] = [members.length, Math.ceil((ROUND_MS / 1000) * rate), 1000 / rate];
+  const serverMs = await members[0]!.call("serverMs");
+  const startMs = (await members[0]!.call("nowMs")) + NOTICE_MS;
+  const results = await Promise.all(
+    members.map((member, index) => {
+      const firstMs = startMs + (index * intervalMs) / size;
+      return member.call("run", { index, firstMs, intervalMs, count, expected: size * count, timed: MEASURED });
+    }),
+  );
+  const measured = results.slice(0, MEASURED);
+  const shareMs = ((await members[0]!.call("serverMs")) - serverMs) * (MEASURED / size);
+  const us = (1000 * measured.reduce((sum, { cpuMs }) => sum + cpuMs, shareMs)) / (MEASURED * size * count);
+  const delaysMs = Float64Array.from(measured.flatMap((result) => result.delaysMs));
+  return { us, medianMs: percentile(delaysMs, 0.5), p99Ms: percentile(delaysMs, 0.99) };
 }
 
 for (const peer of ["redis", "redis-adapter"]) installPeer(peer);
 const samples = new Samples();
 for (const size of SIZES) {
   const buses = Object.entries({ [OURS]: await meshBus(size), Redis: await redisBus(size) });
-  // These rounds warm the compiler up.
-  for (const [, bus] of buses) for (let i = 0; i < 3; i++) await round(bus, 200);
+  for (const [, bus] of buses) {
+    // These rounds warm the compiler up.
+    for (let i = 0; i < 6; i++) await round(bus, 500);
+    for (const { pid } of bus.members.slice(MEASURED)) os.setPriority(pid, os.constants.priority.PRIORITY_LOW);
+  }
   for (const rate of RATES) {
     const load = `${size} members that each publish ${rate} /s`;
     for (let i = 0; i < ROUNDS; i++) {
@@ -136,6 +106,9 @@ for (const size of SIZES) {
       }
     }
   }
-  for (const [, bus] of buses) await bus.close();
+  for (const [, { members, server }] of buses) {
+    for (const member of members) member.stop();
+    await server?.killed();
+  }
 }
 samples.print("One delivered message");
