@@ -56,8 +56,14 @@ export interface TransportEvents {
   onWarning(warning: Warning): void;
 }
 
-const VERSION = 5;
-const introductionCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
+/**
+ * The version of the mesh's messages, including those of the Socket.IO adapter. Members whose versions differ by one work together, as
+ * they must during a rolling deployment. So never change a message, and add one in two steps: version N understands it, and only N + 1
+ * sends it (mesh-R30).
+ */
+const VERSION = 6;
+/** The first message of a connection. Its layout must stay the same in all versions. */
+export const introductionCodec: Codec<Introduction> = struct<Introduction>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
@@ -84,6 +90,11 @@ const RECEIPTS = 5;
 /** A seed replaces its older connections to a joining member at that member's third greeting. */
 const REDIAL_GREETINGS = 3;
 
+interface Introduction {
+  readonly version: number;
+  readonly address: string;
+}
+
 interface Link {
   readonly socket: TLSSocket;
   /**
@@ -101,6 +112,8 @@ interface Link {
 export class Transport {
   /** Where others reach this member. Set by {@link listen}. */
   address: NodeId = "";
+  /** Tests change this to stand for another release. */
+  version: number = VERSION;
   /** Whether {@link address} may still change. It is final before any other member lists this one. */
   private isProvisional = false;
   /** The text of the next receipt for each member that has joined through this one and is still connected. */
@@ -217,7 +230,7 @@ export class Transport {
       attempt.confirm(socket.remoteAddress);
       this.learn(unmapped(socket.localAddress));
       const queued = link.out.detach();
-      frame(link.out, introductionCodec, { version: VERSION, address: this.address });
+      frame(link.out, introductionCodec, { version: this.version, address: this.address });
       link.out.raw(queued);
       link.isOpen = true;
       socket.setTimeout(IDLE_MS);
@@ -274,7 +287,10 @@ export class Transport {
   /** Handles the first message of a connection, and returns the sender's address. */
   private introduce({ socket }: Incoming, body: Uint8Array): NodeId {
     const { version, address } = decode(introductionCodec, body);
-    demand(version === VERSION, `it has version ${version} of the mesh's protocol, not ${VERSION}`);
+    demand(
+      Math.abs(version - this.version) <= 1,
+      `it has version ${version} of the mesh's protocol, and this member ${this.version}: upgrade one release at a time`,
+    );
     this.learn(unmapped(socket.localAddress));
     // Once another member has connected, our address is final, because that member will pass it on to others. This also
     // holds after a connection over loopback, which `learn` ignores: the provisional address then becomes the final one.

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
 
+import { DOCUMENT_TABLES } from "@quorate/documents/tables";
+import { partStatements } from "@quorate/postgres";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -130,6 +132,22 @@ test("the guide's change hook, added later, empties the row of a deleted documen
     { name: "kept", filled: true },
     { name: "notes", filled: false },
   ]);
+});
+
+test("instances go on while the tables are upgraded for the next release, and its rollback can start", async (t) => {
+  const { database, sql } = await newDatabase();
+  const [a, b] = [await startInstance(t, { database }), await startInstance(t, { database })];
+  const [ann, bob] = [await a.open("page"), await b.open("page")];
+  const next = { ...DOCUMENT_TABLES, version: DOCUMENT_TABLES.version + 1 };
+  const typing = (async () => {
+    for (let i = 0; i < 30; i++) await ann.type("x");
+  })();
+  await until(() => bob.text.length > 0);
+  await sql(partStatements([next], "documents", database).join(";"));
+  await typing;
+  await (await (await startInstance(t, { database })).open("page")).type("!");
+  await bob.shows(`${"x".repeat(30)}!`);
+  assert.deepEqual([await sql("SELECT quorate_documents.version()"), a.warnings, b.warnings], [`${next.version}`, [], []]);
 });
 
 test("the guide's deletion in a script leaves no row, even if the row went first or never had content", async (t) => {

@@ -7,7 +7,7 @@
 
 import type { Clock } from "@quorate/service";
 
-import type { DocumentResult } from "../state/commands.ts";
+import { type DocumentResult, isKnown } from "../state/commands.ts";
 import { packDocument, unpackDocument } from "../state/document-format.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { SeparateFetches } from "./separate-fetches.ts";
@@ -65,6 +65,10 @@ const PACKING_MS = 20;
 /** The pause after a failed snapshot. It doubles with each failure, up to `quietMs`. */
 const RETRY_MS = 1000;
 
+export function unreadable(name: string): string {
+  return `the document ${name} is damaged in the database, or was written by a later release of Quorate, to which you must upgrade`;
+}
+
 export class FollowedDocuments {
   /** The documents to fetch, oldest first. */
   readonly wanted: Set<string> = new Set();
@@ -97,12 +101,12 @@ export class FollowedDocuments {
     if (this.wanted.delete(name)) this.separate.add(name);
   }
 
-  /** Begins to follow a document. Returns false instead if its snapshot is damaged. */
+  /** Begins to follow a document. Returns false instead if its snapshot or an entry is damaged, or too new for this release. */
   add(name: string, { state, entries }: FetchedDocument): boolean {
     const { documents, clock } = this.options;
     this.wanted.delete(name);
     const packed = state ? unpackDocument(state) : { document: undefined, lastChange: 0 };
-    if (packed === undefined) return false;
+    if (packed === undefined || !entries.every(({ command }) => isKnown(command))) return false;
     const { document, lastChange } = packed;
     if (document !== undefined) documents.adopt(document);
     this.all.set(name, {
@@ -121,10 +125,14 @@ export class FollowedDocuments {
     return true;
   }
 
-  /** Applies an entry and returns its result, if its document is followed. */
+  /**
+   * Applies an entry and returns its result, if its document is followed.
+   * @throws Error if this release does not know the command. Skipping it would give this instance another document than the others have.
+   */
   apply({ name, command, timeMs }: Entry): DocumentResult | undefined {
     const [{ documents }, followed] = [this.options, this.all.get(name)];
     if (followed === undefined) return undefined;
+    if (!isKnown(command)) throw new Error(unreadable(name));
     // Count each document's changes separately. Their numbers would otherwise depend on what else this instance follows.
     documents.changes.version = followed.lastChange;
     const result = documents.apply(command, { timeMs });

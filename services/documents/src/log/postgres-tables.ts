@@ -231,7 +231,8 @@ const FUNCTIONS = [
 export const DOCUMENT_TABLES: Tables = {
   part: "documents",
   schema: SCHEMA,
-  // The version also covers the formats of commands and snapshots, because all instances must apply them alike.
+  // The version also covers commands, snapshots and the messages between instances. Instances of versions N - 1 and N share the tables, and
+  // must apply the log alike. So never change a command, and add a format in two steps: version N reads it, and only N + 1 writes it.
   version: 1,
   statements: [...TABLES, ...FUNCTIONS],
 };

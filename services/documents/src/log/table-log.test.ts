@@ -71,7 +71,8 @@ function start(t: TestContext, written: readonly string[] = [], text?: string) {
     for (const name of names) log.catchUp(name, () => open.add(name));
   };
   /** Writes a command as another instance. */
-  const writeElsewhere = (name: string, command: DocumentCommand): void => {
+  const writeElsewhere = (name: string, given: DocumentCommand | Uint8Array): void => {
+    const command = given instanceof Uint8Array ? given : encode(commandCodec, given);
     const request = {
       era: table.era,
       position: table.rows.position,
@@ -80,10 +81,7 @@ function start(t: TestContext, written: readonly string[] = [], text?: string) {
       epoch: 0,
       fetch: [],
     };
-    table.exchange(
-      { ...request, write: { ...write, commands: [{ name, command: encode(commandCodec, command) }] } },
-      nowMs,
-    );
+    table.exchange({ ...request, write: { ...write, commands: [{ name, command }] } }, nowMs);
     log.onHint(Infinity);
     pass(500);
   };
@@ -91,6 +89,17 @@ function start(t: TestContext, written: readonly string[] = [], text?: string) {
   pass(100);
   return { table, documents, link, errors, pass, execute, openAll, uncompacted, writeElsewhere };
 }
+
+test("an instance gives up a document with a command of a later release, leaves its entries alone, and serves the others", (t) => {
+  const { errors, pass, execute, openAll, uncompacted, writeElsewhere } = start(t, ["page", "other"]);
+  openAll(["page"]);
+  pass(100);
+  writeElsewhere("page", Uint8Array.of(99));
+  assert.match(String(errors.pop()), /page is damaged in the database, or was written by a later release/);
+  assert.deepEqual([execute(editOf("page", "mine")), execute(editOf("other", "mine"))], ["refused", "done"]);
+  pass(60_000);
+  assert.deepEqual(uncompacted(), ["page", "page"]);
+});
 
 test("a write whose answer is lost has an unknown outcome", (t) => {
   const { link, execute } = start(t);

@@ -15,7 +15,7 @@ import { type Outcome, Quota, type Reply } from "@quorate/service";
 import { NextRun } from "../rooms/next-run.ts";
 import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import { Revocations } from "../state/revocations.ts";
-import { FollowedDocuments, type FollowingOptions } from "./followed-documents.ts";
+import { FollowedDocuments, type FollowingOptions, unreadable } from "./followed-documents.ts";
 import { type DocumentLog, type LogListener, NOT_EXECUTED } from "./log.ts";
 import { type Call, documentsOf, TableBatch } from "./table-batch.ts";
 import { TablePeers } from "./table-peers.ts";
@@ -359,7 +359,7 @@ export class TableLog implements DocumentLog {
 
   private follow(name: string, document: FetchedDocument): void {
     if (this.followed.add(name, document)) return this.listener.onFetched(name);
-    this.failDocument(name, `the snapshot of the document ${name} is damaged in the database`);
+    this.failDocument(name, unreadable(name));
   }
 
   /** Fails the reads and calls that wait for a document to be fetched. */

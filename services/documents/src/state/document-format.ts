@@ -7,6 +7,9 @@ import type { PendingChange } from "./changes.ts";
 import { authorsCodec, changeCodec, documentCodec } from "./snapshot-format.ts";
 import type { DocumentState } from "./stored-document.ts";
 
+/** The version of this format. postgres-tables.ts says how to introduce another one. */
+const FORMAT = 1;
+
 /** All that the store has of a document that is never unloaded, with bytes in place of references to a disk. */
 export interface WholeDocument {
   readonly state: Omit<DocumentState, "content">;
@@ -35,16 +38,20 @@ const wholeCodec = struct<WholeDocument>({
   change: option(changeCodec),
 });
 const packedCodec = struct<Packed>({ document: option(wholeCodec), lastChange: uint });
-const checkedCodec = struct<{ readonly checksum: number; readonly body: Uint8Array }>({ checksum: uint, body: bytes });
+const checkedCodec = struct<{ readonly format: number; readonly checksum: number; readonly body: Uint8Array }>({
+  format: uint,
+  checksum: uint,
+  body: bytes,
+});
 
 export function packDocument(packed: Packed): Uint8Array {
   const body = encode(packedCodec, packed);
-  return encode(checkedCodec, { checksum: crc32c(body), body });
+  return encode(checkedCodec, { format: FORMAT, checksum: crc32c(body), body });
 }
 
-/** Returns undefined if the bytes are damaged. */
+/** Returns undefined if the bytes are damaged, or have the format of a later release. */
 export function unpackDocument(state: Uint8Array): Packed | undefined {
   if (!decodes(checkedCodec, state)) return undefined;
-  const { checksum, body } = decode(checkedCodec, state);
-  return checksum === crc32c(body) ? decode(packedCodec, body) : undefined;
+  const { format, checksum, body } = decode(checkedCodec, state);
+  return format === FORMAT && checksum === crc32c(body) ? decode(packedCodec, body) : undefined;
 }
