@@ -98,7 +98,9 @@ function addVariants(seen: Set<string>, value: unknown, field = ""): boolean {
   } else {
     // Only the innermost names count, or a recursive codec would have endless variants.
     const owner = `${field.split(".").at(-1)} ${"type" in value ? String(value.type) : ""}`;
-    for (const [key, part] of Object.entries(value)) addVariants(seen, part, `${owner}.${key}`);
+    // The keys of a dictionary are data, which has endless variants too. The search never makes one that looks like a field's name.
+    for (const [key, part] of Object.entries(value))
+      addVariants(seen, part, `${owner}.${/^[a-z]/i.test(key) ? key : "*"}`);
   }
   return seen.size > before;
 }

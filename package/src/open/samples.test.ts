@@ -1,16 +1,14 @@
 /**
- * Checks that `open` still reads the files that an earlier release wrote. CONTRIBUTING.md says when the samples may be
- * written again.
+ * Checks that `open` still reads the files that an earlier release wrote.
  */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { gunzipSync, gzipSync } from "node:zlib";
 
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { testSamples } from "@quorate/testkit/samples";
+import { storedFolder } from "@quorate/testkit/stored-files";
 import { DEADLINE_MS } from "@quorate/testkit/wait";
 
 import { messagePortTransport, open, type OpenOptions, type Storage } from "../entries/consensus.ts";
@@ -51,26 +49,9 @@ function placesIn(folder: string) {
   return [{ dataDir: path.join(folder, "data") }, { storage: blocksIn(path.join(folder, "blocks")) }];
 }
 
-/** Stores a folder's files as compressed JSON, with the content of each in base64. */
-function pack(folder: string, archive: URL): void {
-  const names = fs.readdirSync(folder, { recursive: true, encoding: "utf8" });
-  const files = names.filter((name) => fs.statSync(path.join(folder, name)).isFile());
-  const entries = files.map((name) => [name, fs.readFileSync(path.join(folder, name), "base64")]);
-  fs.writeFileSync(archive, gzipSync(JSON.stringify(entries)));
-}
-
-function unpack(archive: URL, folder: string): void {
-  for (const [name, content] of JSON.parse(String(gunzipSync(fs.readFileSync(archive)))) as [string, string][]) {
-    fs.mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
-    fs.writeFileSync(path.join(folder, name), content, "base64");
-  }
-}
-
 for (const protocol of ["raft", "paxos", "zab"] as const) {
   test(`with ${protocol}, a member continues with a stored data directory, stored blocks and a stored backup`, async (t) => {
-    const archive = new URL(`../../../tests/data/earlier-open-${protocol}.json.gz`, import.meta.url);
-    if (process.env["QUORATE_SAMPLES"] === "write") {
-      const written = temporaryDirectory(t);
+    const folder = await storedFolder(t, `earlier-open-${protocol}`, async (written) => {
       for (const place of placesIn(written)) {
         await using replica = await openJournal({ protocol, ...place });
         await replica.execute(LINES[0]);
@@ -78,11 +59,7 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
         await replica.execute(LINES[1]);
         await fs.promises.writeFile(path.join(written, "backup"), await replica.backup());
       }
-      pack(written, archive);
-    }
-
-    const folder = temporaryDirectory(t);
-    unpack(archive, folder);
+    });
     const restoreFrom = () => fs.createReadStream(path.join(folder, "backup"));
     for (const place of [...placesIn(folder), { dataDir: path.join(folder, "restored"), restoreFrom }]) {
       await using replica = await openJournal({ protocol, ...place });

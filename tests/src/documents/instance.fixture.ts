@@ -1,18 +1,23 @@
 /** An instance of `Documents` in this process, with a web server and with editors that use the Hocuspocus provider. */
 
 import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import path from "node:path";
 import type { TestContext } from "node:test";
 
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/provider";
-import { atEnd } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import type { DocumentContent } from "quorate/documents";
 import { Documents, type DocumentsOptions } from "quorate/node";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
+
+const KEY = "k".repeat(32);
 
 interface Editor {
   readonly doc: Y.Doc;
@@ -75,4 +80,18 @@ export async function startInstance(t: TestContext, options: DocumentsOptions): 
     return { doc, text, provider, shows, close, type: (more) => (text.insert(text.length, more), stored()) };
   };
   return { documents, content: documents.content(), address, warnings, open };
+}
+
+/** Returns the flags with which an instance accepts the tokens of {@link tokenOf}. */
+export function keyFlags(t: TestContext): { readonly documentsKeyFile: string } {
+  const documentsKeyFile = path.join(temporaryDirectory(t), "key");
+  writeFileSync(documentsKeyFile, KEY);
+  return { documentsKeyFile };
+}
+
+/** @param iat - When the token was issued, in seconds since 1970. */
+export function tokenOf(sub: string, iat: number = Math.floor(Date.now() / 1000) - 60): string {
+  const parts = [{ alg: "HS256" }, { sub, documents: "*", iat }];
+  const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  return `${body}.${createHmac("sha256", KEY).update(body).digest("base64url")}`;
 }

@@ -1,10 +1,7 @@
 /** What documents must do alike, whether their log is a cluster's or a table. */
 
 import assert from "node:assert/strict";
-import { createHmac, randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import os from "node:os";
-import path from "node:path";
+import { randomBytes } from "node:crypto";
 import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
@@ -12,12 +9,11 @@ import { DocumentClient } from "quorate/documents";
 import type { DocumentChange, DocumentsOptions } from "quorate/node";
 import * as Y from "yjs";
 
-import { type Instance, startInstance } from "./instance.fixture.ts";
+import { type Instance, keyFlags, startInstance, tokenOf } from "./instance.fixture.ts";
 
 /** Stops the instances that are running, and starts new ones on the same log. */
 type Deploy = (options?: DocumentsOptions) => Promise<readonly [Instance, Instance]>;
 
-const KEY = "k".repeat(32);
 const authenticate: DocumentsOptions["authenticate"] = ({ token }) => ({
   user: token,
   access: "write",
@@ -84,10 +80,7 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
   },
 
   async "a revocation reaches the other instance, and outlasts a deployment"(deploy, t) {
-    const directory = mkdtempSync(path.join(os.tmpdir(), "quorate-key-"));
-    t.after(() => rmSync(directory, { recursive: true }));
-    const flags = { documentsKeyFile: path.join(directory, "key") };
-    writeFileSync(flags.documentsKeyFile, KEY);
+    const flags = keyFlags(t);
     const [[a, b], token] = [await deploy({ flags }), tokenOf("ann")];
     const ann = await b.open("page", { token });
     await ann.type("before");
@@ -229,10 +222,4 @@ export function testOneLog(
       }, t);
     });
   }
-}
-
-function tokenOf(sub: string): string {
-  const parts = [{ alg: "HS256" }, { sub, documents: "*", iat: Math.floor(Date.now() / 1000) - 60 }];
-  const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
-  return `${body}.${createHmac("sha256", KEY).update(body).digest("base64url")}`;
 }

@@ -1,6 +1,6 @@
 /** Carries cursors, stateless messages and inquiries between the instances that share a table. As in a cluster, a message may be lost. */
 
-import { encode, list, type NodeId, option, Reader, struct, text } from "@quorate/kernel";
+import { type Codec, encode, list, type NodeId, option, Reader, struct, text } from "@quorate/kernel";
 
 import { type Peers, presenceCodec, type PresenceMessage, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { concat } from "../wire/messages.ts";
@@ -12,7 +12,7 @@ interface Envelope {
   readonly message: PresenceMessage;
 }
 
-const envelopeCodec = struct<Envelope>({ to: option(list(text)), message: presenceCodec });
+export const envelopeCodec: Codec<Envelope> = struct<Envelope>({ to: option(list(text)), message: presenceCodec });
 /** Further messages are dropped while this many bytes wait for the database. */
 const QUEUED_BYTES = 16 << 20;
 
