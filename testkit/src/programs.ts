@@ -98,7 +98,7 @@ export class Program {
   }
 
   /** Sends `stdin` as the whole input, and waits for the end. */
-  async complete(stdin = "", deadlineMs?: number): Promise<Ran> {
+  async complete(stdin: string | Uint8Array = "", deadlineMs?: number): Promise<Ran> {
     this.child.stdin!.end(stdin);
     const status = await this.ended(deadlineMs);
     return { status, stdout: this.stdout, stderr: this.stderr };

@@ -12,7 +12,7 @@ import { painter } from "./terminal/terminal.ts";
 
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
-  readonly input?: string;
+  readonly input?: string | Uint8Array;
   /** Closes the reading end of standard output at once. */
   readonly unread?: boolean;
 }

@@ -2,7 +2,7 @@
 
 import { buffer, text as readText } from "node:stream/consumers";
 
-import { contentOf, type Doc, DocumentError, erasureOf, includes, SharedText, textOf } from "@quorate/crdt/document";
+import { contentOf, Doc, DocumentError, erasureOf, includes, revert, SharedText, textOf } from "@quorate/crdt/document";
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
 
@@ -97,16 +97,20 @@ function textIn(doc: Doc, root: string | undefined): string {
   throw new CliError({ code: "usage", reason });
 }
 
-/** @throws CliError if the document cannot be edited, or the input is not an update. */
+/**
+ * Merges an update into a document, or replaces one of its texts. A deleted document is created again.
+ * @throws CliError if the document cannot be edited, or the input is not an update.
+ */
 export async function importOne(name: string, flags: ImportFlags, terminal: Terminal): Promise<ExitStatus> {
   const { text } = flags;
   const input = text === undefined ? await buffer(process.stdin) : await readText(process.stdin);
-  await withDocument(name, flags, (doc) => {
-    if (typeof input !== "string") {
-      applyTo(doc, input);
-      if (!includes(doc, erasureOf(doc))) return;
-      const reason = `${name} is still empty: this content was deleted. Import it under another name`;
-      throw new CliError({ code: "usage", reason });
+  const content = typeof input === "string" ? input : docOf(input);
+  const edit = (doc: Doc): void => {
+    if (typeof content !== "string") {
+      doc.apply(content.encode());
+      // If all of this content was deleted before, merging it has no effect. Insert it under new ids then.
+      if (includes(doc, erasureOf(doc))) revert(doc, content);
+      return;
     }
     if (typeof (contentOf(doc)[text!] ?? "") !== "string") {
       const reason = `${JSON.stringify(text)} in ${name} is not a plain text: import an update instead`;
@@ -116,17 +120,33 @@ export async function importOne(name: string, flags: ImportFlags, terminal: Term
     doc.transact(() => {
       root.delete(0, root.length);
       // Normalize line endings, because editors count a line break as one character.
-      root.insert(0, input.replaceAll(/\r\n?/g, "\n"));
+      root.insert(0, content.replaceAll(/\r\n?/g, "\n"));
     });
-  });
+  };
+  try {
+    await withDocument(name, flags, edit);
+  } catch (error) {
+    if (
+      !(
+        error instanceof CliError &&
+        error.fault.code === "refused" &&
+        error.fault.reason === "the document was deleted"
+      )
+    )
+      throw error;
+    await ask(flags, "/documents/recreate", { name }, v.unknown());
+    await withDocument(name, flags, edit);
+  }
   terminal.write(`${name} is stored\n`);
   return EXIT.fine;
 }
 
 /** @throws CliError if the input is not an update. */
-function applyTo(doc: Doc, update: Uint8Array): void {
+function docOf(update: Uint8Array): Doc {
   try {
+    const doc = new Doc({ client: 0 });
     doc.apply(update);
+    return doc;
   } catch (error) {
     if (!(error instanceof DocumentError || error instanceof MalformedInput)) throw error;
     const reason = `the input is not a Yjs update (${error.message}); use --text for plain text`;
