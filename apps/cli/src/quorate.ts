@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** The program of the `quorate` command. */
 
-import module from "node:module";
+import { useCompileCache } from "@quorate/server/compile-cache";
 
-// From Node 22 on, V8's code cache is kept between runs. It must be enabled before the other modules are loaded.
-(module as { enableCompileCache?: () => void }).enableCompileCache?.();
+// This has to come before the other modules are loaded.
+useCompileCache();
 
 // Without a listener, SIGUSR1 would open the debugger port of a node.
 if (["serve", "agent", "etcd", "zookeeper"].includes(process.argv[2] ?? "")) process.on("SIGUSR1", () => {});

@@ -5,6 +5,7 @@ import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 import { type CompleteSettings, findPlace, nodeSettings, RunningNode, withoutLostData } from "@quorate/server";
+import { saveCompileCache } from "@quorate/server/compile-cache";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
 
@@ -132,8 +133,6 @@ export async function runNode(
     // The node was stopped while it was still waiting to start.
     if (settings === undefined) return;
     const { name } = settings;
-    if (settings.services.includes("documents")) collectSooner();
-    else collectLater();
     node = new RunningNode({
       settings,
       logger,
@@ -150,6 +149,10 @@ export async function runNode(
     const ports = Object.entries(addresses).map((entry) => entry.join(" "));
     terminal.write(`${name} serves ${ports.join(", ")}\n`);
     onServing?.();
+    saveCompileCache();
+    // These change flags of V8, after which it would reject the cached code. So they wait until the node has started.
+    if (settings.services.includes("documents")) collectSooner();
+    else collectLater();
     if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);

@@ -49,6 +49,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             # The data is in a subdirectory, because the top of a volume belongs to root and may contain lost+found.
             - { name: QUORATE_DATA_DIR, value: /var/lib/quorate/data }
+            # Node's compile cache shortens a start. It is on the volume, because the root file system is read-only.
+            - { name: NODE_COMPILE_CACHE, value: /var/lib/quorate/compile-cache }
             - { name: QUORATE_CONFIG, value: /etc/quorate/chart/node.json }
             - { name: QUORATE_OPERATOR_TOKEN_FILE, value: /etc/quorate/operator/operator-token }
             # To prevent DNS rebinding, the HTTP port answers only under the names that it knows.

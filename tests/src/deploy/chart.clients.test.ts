@@ -108,7 +108,7 @@ test("a fourth pod founds nothing, joins the first three, and answers under its 
   const pods = ["quorate-0", "quorate-1", "quorate-2", "quorate-3"];
   for (const pod of pods) kubelet.create(pod, templateIn(kubelet.objects).spec);
   await kubelet.start("quorate-3").prints(/is waiting for a valid response from a member/);
-  assert.deepEqual(fs.readdirSync(kubelet.claim("data-quorate-3")), ["lost+found"]);
+  assert.deepEqual(fs.readdirSync(kubelet.claim("data-quorate-3")), ["compile-cache", "lost+found"]);
   for (const pod of pods.slice(0, 3)) kubelet.start(pod);
   await kubelet.ready(...pods);
   for (const pod of ["quorate-0", "quorate-3"]) {

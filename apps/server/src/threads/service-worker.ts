@@ -13,6 +13,7 @@ import { RevocationLists } from "@quorate/net/revocation-lists";
 import type { ServiceHost, ThreadHost, ThreadService } from "@quorate/service";
 
 import { load, servicesNamed } from "../catalogue.ts";
+import { saveCompileCache, useCompileCache } from "../compile-cache.ts";
 import { ERRORS, type PlainTls, type ServiceMethods, type ThreadPlan } from "./messages.ts";
 import { Tunnel } from "./tunnel.ts";
 
@@ -27,6 +28,7 @@ const tls = plan.tls && new RenewableTls(tlsOf(plan.tls));
 let service: ThreadService;
 let backupPieces: AsyncIterator<Uint8Array>;
 
+useCompileCache();
 useLentDescriptors(plan.descriptors);
 channel.serve<ServiceMethods>({
   prepare: async () => {
@@ -41,6 +43,7 @@ channel.serve<ServiceMethods>({
     const { prepare } = await load(servicesNamed([plan.service])[0]!);
     // The cast is safe because a service with `hasThread` only uses the `ThreadHost` part of its host.
     service = await prepare(host as unknown as ServiceHost, plan.settings);
+    saveCompileCache();
     const { operations = [], routes, upgrades } = service;
     return {
       operations: operations.map(({ path, isOpen = false }) => ({ path, isOpen })),
