@@ -2,13 +2,13 @@ import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { getDataSourceToken } from "@nestjs/typeorm";
 import { fromTypeOrm, Transactions } from "quorate/transactions";
 import type { DataSource } from "typeorm";
-import { addTransactionalDataSource, runInTransaction } from "typeorm-transactional";
+import { addTransactionalDataSource, Propagation, runInTransaction } from "typeorm-transactional";
 
 /** Lets typeorm-transactional open the run's transaction, so that repositories and `@Transactional()` methods join it. */
 function ambient(name: string, dataSource: DataSource) {
   addTransactionalDataSource({ name, dataSource });
   return fromTypeOrm(dataSource).openWith((work) =>
-    runInTransaction(() => work(dataSource.manager), { connectionName: name }),
+    runInTransaction(() => work(dataSource.manager), { connectionName: name, propagation: Propagation.REQUIRES_NEW }),
   );
 }
 

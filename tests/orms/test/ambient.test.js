@@ -34,7 +34,9 @@ async function withNestCls() {
   const host = (name) => nest.get(cls.getTransactionHostToken(name));
   return {
     orms: {
-      orders: app.orders.orm.openWith((work) => host("orders").withTransaction(() => work(host("orders").tx))),
+      orders: app.orders.orm.openWith((work) =>
+        host("orders").withTransaction("REQUIRES_NEW", () => work(host("orders").tx)),
+      ),
       stock: (await runGuide("@nestjs-cls/transactional", { dataSource: app.stock.db, txHost: host("stock") })).orm,
     },
     conflict: () => app.orders.raw(host("orders").tx, CONFLICT),
@@ -51,7 +53,7 @@ async function withTypeOrmTransactional() {
   const within = (connectionName, propagation, work) => hooked.runInTransaction(work, { connectionName, propagation });
   return {
     orms: {
-      orders: app.orders.orm.openWith((work) => within("orders", "REQUIRED", () => work(app.orders.db.manager))),
+      orders: app.orders.orm.openWith((work) => within("orders", "REQUIRES_NEW", () => work(app.orders.db.manager))),
       stock: (await runGuide("typeorm-transactional", { dataSource: app.stock.db })).orm,
     },
     conflict: () => repositories.orders.query(CONFLICT),
@@ -88,12 +90,26 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
       await assertItems([7]);
     });
 
-    test("an enclosing transaction is refused before the function runs", async () => {
-      for (const name of NAMES)
+    test("a run is separate from a decorated method or another run around it, which then goes on", async () => {
+      const aroundRun = (id, name) => run(() => both(id)).then(() => insert(name, 9).then(fail));
+      for (const [id, name] of NAMES.entries())
         await assert.rejects(
-          within(name, "REQUIRED", () => run(assert.fail)),
-          /outside any other transaction/,
+          within(name, "REQUIRED", () => aroundRun(id, name)),
+          FAILURE,
         );
+      await assert.rejects(
+        run(() => aroundRun(2, "orders")),
+        FAILURE,
+      );
+      await assertItems([0, 1, 2]);
+    });
+
+    test("an `openWith` that joins the transaction around the run is refused before the function runs", async () => {
+      const joining = open({ stock: orms.stock.openWith((work) => within("stock", "REQUIRED", work)) });
+      await assert.rejects(
+        within("stock", "REQUIRED", () => joining.run(assert.fail)),
+        /openWith always begin a new one/,
+      );
     });
 
     test("a function that goes on after its run was cancelled writes nothing", async () => {
@@ -137,9 +153,9 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
     });
 
     if (onCommit === undefined) return;
-    test("runOnTransactionRollback can start a run through `outside`", async () => {
+    test("runOnTransactionRollback can start a run", async () => {
       const [transactions, hook] = [open(orms), Promise.withResolvers()];
-      const record = () => hook.resolve(transactions.outside(() => transactions.run(() => both(1))));
+      const record = () => hook.resolve(transactions.run(() => both(1)));
       await assert.rejects(
         transactions.run(() => (onRollback(record), fail())),
         FAILURE,

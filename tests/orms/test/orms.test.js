@@ -410,11 +410,13 @@ const OWN = {
       await assert.rejects(create(2, 1), { name: "UniqueConstraintViolationException" });
       await assertItems([1]);
     },
-    async "an enclosing transaction is refused"({ run, stock }) {
-      await assert.rejects(
-        stock.transaction(() => run(assert.fail)),
-        /stock: .* call run\(\) outside any other/,
-      );
+    async "a run within another transaction is separate, and does not suspend that one"({ run, stock }) {
+      const work = async (em) => {
+        await run((tx) => stock.insert(tx.stock, 1).then(() => stock.insert(em, 2)));
+        await stock.insert(stock.db.em, 3).then(fail);
+      };
+      await assert.rejects(stock.transaction(work), FAILURE);
+      await assertItems([], [1]);
     },
   },
 };

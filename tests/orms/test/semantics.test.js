@@ -12,6 +12,7 @@ import {
   ids,
   NAMES,
   open,
+  range,
   rows,
   SLEEP,
   untilRunning,
@@ -21,7 +22,6 @@ import { application, DRIVERS } from "./orms.js";
 const app = await application(DRIVERS, { retry: true });
 const { transactions, run } = app;
 const insert = (id) => `INSERT INTO items (id) VALUES (${id})`;
-const LATE = { code: "refused", message: /has ended.*transactions\.outside/ };
 after(app.close);
 
 describe("afterCommit", () => {
@@ -64,86 +64,77 @@ describe("afterCommit", () => {
   });
 });
 
-describe("a nested run", () => {
-  const inner = (options) => transactions.run(({ stock }) => stock.query(insert(1)).then(() => 7), options);
+describe("a run within another one", () => {
+  const inner = (id, options) => run(({ stock }) => stock.query(insert(id)).then(() => 7), options);
 
-  test("commits and aborts with the outer one", async () => {
+  /** Like many job queues, this one runs a job in the async context of whoever has woken it up. */
+  function sharedQueue() {
+    const jobs = [];
+    const drain = async () => {
+      for (; jobs.length > 0; jobs.shift()) await jobs[0]();
+    };
+    return (job) =>
+      new Promise((resolve, reject) => jobs.push(() => job().then(resolve, reject)) === 1 && void drain());
+  }
+
+  test("commits by itself, with options of its own", async () => {
     await assert.rejects(
-      run(() => inner().then(fail)),
+      run((tx) => app.both(tx, 1).then(() => inner(2, { key: `inner ${process.pid}`, retry: false }).then(fail))),
       FAILURE,
     );
-    assert.deepEqual(await ids("stock"), []);
-    const value = await run(() => inner());
-    assert.deepEqual([value, await ids("stock")], [7, [1]]);
+    await assertItems([], [2]);
   });
 
-  test("keeps the outer one from committing if it fails, even if its error is caught", async () => {
-    const failing = () => run(({ stock }) => stock.query(insert(1)).then(fail)).catch(() => {});
-    await assert.rejects(run(failing), { message: /nested run has failed/, cause: FAILURE });
-    assert.deepEqual(await ids("stock"), []);
+  test("fails by itself", async () => {
+    const failing = () => run((tx) => app.both(tx, 1).then(fail));
+    await run((tx) => assert.rejects(failing(), FAILURE).then(() => app.both(tx, 2)));
+    await assertItems([2]);
   });
 
-  test("joins only a run of its own object", async () => {
-    const other = open({ orders: app.orders.orm });
+  test("is no query that bypasses a handle", async () => {
+    const strict = open({ orders: app.orders.orm, stock: app.stock.orm }, { strict: true });
+    await strict.run(() => strict.run((tx) => app.both(tx, 1)));
+    await assertItems([1]);
+  });
+
+  test("is not rolled back with a stranger's run, whose context it has inherited from a queue", async () => {
+    const [enqueue, isQueued, provider] = [sharedQueue(), Promise.withResolvers(), Promise.withResolvers()];
+    let refund;
+    const order = run(async (tx) => {
+      await app.both(tx, 1);
+      await enqueue(() => (isQueued.resolve(), provider.promise));
+      await refund.then(fail);
+    });
+    await isQueued.promise;
+    refund = enqueue(() => inner(2));
+    provider.resolve();
+    await assert.rejects(order, FAILURE);
+    await assertItems([], [2]);
+  });
+
+  test("is not refused because a run that has failed woke its queue up", async () => {
+    const [enqueue, firstJob] = [sharedQueue(), Promise.withResolvers()];
     await assert.rejects(
-      run(() => other.run(({ orders }) => inner().then(() => orders.query(insert(2)))).then(fail)),
+      run(() => (void enqueue(() => firstJob.promise), fail())),
       FAILURE,
     );
-    await assertItems([2], []);
-  });
-
-  test("is separate within `outside`", async () => {
-    await assert.rejects(
-      run(() => transactions.outside(inner).then(fail)),
-      FAILURE,
-    );
-    assert.deepEqual(await ids("stock"), [1]);
-  });
-
-  test("refuses options that cannot take effect, and must be awaited", async () => {
-    for (const options of [{ key: "k" }, { isolation: "serializable" }, { with: { stock: {} } }]) {
-      await assert.rejects(
-        run(() => inner(options)),
-        /outer run/,
-      );
-    }
-    await assert.rejects(
-      run(() => inner(), { using: ["stock"] }),
-      /it cannot use orders/,
-    );
-    const never = () => new Promise(() => {});
-    await assert.rejects(
-      run(async () => void transactions.run(never)),
-      /await each nested run/,
-    );
+    const jobs = range(20).map((id) => enqueue(() => inner(id)));
+    firstJob.resolve();
+    await Promise.all(jobs);
+    await assertItems([], range(20));
   });
 });
 
 describe("a task that outlives its run", () => {
-  test("can use the pools even with `strict`, but needs `outside` for a run if its own has failed", async () => {
+  test("can use the pools even with `strict`, and can start a run", async () => {
     const strict = open({ orders: app.orders.orm, stock: app.stock.orm }, { strict: true });
     for (const [id, end] of [async () => {}, fail].entries()) {
       await afterRun(strict, end, async () => {
         await app.orders.pool.query(insert(id));
-        const start = () => strict.run(({ stock }) => stock.query(insert(id)));
-        if (end === fail) await assert.rejects(start(), LATE);
-        await (end === fail ? strict.outside(start) : start());
+        await strict.run(({ stock }) => stock.query(insert(id)));
       });
     }
     await assertItems([0, 1]);
-  });
-
-  test("cannot repeat its nested run after a retry has committed", async () => {
-    const committed = Promise.withResolvers();
-    let late;
-    await run(async ({ orders }) => {
-      if (late !== undefined) return;
-      late = committed.promise.then(() => run((tx) => app.both(tx, 1)));
-      await orders.query(CONFLICT);
-    });
-    committed.resolve();
-    await assert.rejects(late, LATE);
-    await assertItems([]);
   });
 
   test("gets its afterCommit hook called only if the run has committed", async () => {
@@ -176,17 +167,14 @@ function cancellation(name) {
     await assertRowIsFree();
   });
 
-  for (const isNested of [false, true]) {
-    test(`so does the signal of ${isNested ? "a nested" : "a"} run`, async () => {
-      const abort = new AbortController();
-      const start = () => run(lockAndSleep, { signal: abort.signal });
-      const rejected = assert.rejects(isNested ? run(start) : start(), CANCELLED);
-      await untilRunning(name, SLEEP[name]);
-      abort.abort(FAILURE);
-      await rejected;
-      await assertRowIsFree();
-    });
-  }
+  test("so does the run's signal", async () => {
+    const abort = new AbortController();
+    const rejected = assert.rejects(run(lockAndSleep, { signal: abort.signal }), CANCELLED);
+    await untilRunning(name, SLEEP[name]);
+    abort.abort(FAILURE);
+    await rejected;
+    await assertRowIsFree();
+  });
 
   test("an aborted signal keeps the work from starting, and a late one changes nothing", async () => {
     await assert.rejects(run(assert.fail, { signal: AbortSignal.abort(FAILURE) }), CANCELLED);
@@ -315,10 +303,4 @@ describe("without `retry`", () => {
     await assert.rejects(run(work, { retry: false }), /nothing was committed/);
     assert.equal(calls, 1);
   });
-
-  test("a run cannot join one that may be repeated", () =>
-    assert.rejects(
-      run(() => run(assert.fail, { retry: false })),
-      /outer run needs retry: false/,
-    ));
 });

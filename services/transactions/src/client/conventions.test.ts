@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
-import { setImmediate as turn } from "node:timers/promises";
 
 import { QuorateError } from "@quorate/calls";
 import { until } from "@quorate/testkit/wait";
@@ -39,18 +38,6 @@ test("after the decision has been requested, run ignores its signal and reports 
   memory.beforeCommit = () => abort.abort();
   await transfer(transactions, { signal: abort.signal });
   assert.deepEqual([abort.signal.aborted, alice.balance], [true, 90]);
-});
-
-test("the signal of a nested run cancels the outer one, even if its reason looks like a lost connection", async (t) => {
-  const { transactions } = await startAccounts(t);
-  const abort = new AbortController();
-  const inner = () =>
-    turn().then(() => (abort.abort(Object.assign(new Error("reset"), { code: "ECONNRESET" })), FOREVER));
-  await assert.rejects(
-    transactions.run(() => transactions.run(inner, { signal: abort.signal })),
-    { code: "cancelled" },
-  );
-  assert.equal(transactions.stats().retries, 0);
 });
 
 test("a signal ends the wait for the outcome from a database that does not answer", async (t) => {

@@ -3,7 +3,7 @@
  * `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be repeated.
  */
 
-import { atMost, checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
+import { atMost, checkCall, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, parseTxId, type Timers } from "@quorate/commit/ledger";
 import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
@@ -322,8 +322,6 @@ export class Run<T> {
   /** Whether another attempt may succeed. */
   private mayRetry(error: unknown, progress: Progress): boolean {
     const { tx } = progress;
-    // The signal of a nested run has aborted. Its reason may look like a lost connection, but is no cause to retry.
-    if (hasCode(error, "cancelled")) return false;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
     const isPassing = error !== tx?.thrown && (error instanceof LostCommit || isTemporary(error));
     if (tx === undefined) return isPassing;
@@ -335,7 +333,6 @@ export class Run<T> {
 
   private finalError(error: unknown, progress: Progress): unknown {
     const { tx } = progress;
-    if (hasCode(error, "cancelled")) return error;
     if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
     const participant = failedAt(error, progress);
     const reported = error === tx?.thrown ? error : ownFailure(error, participant);

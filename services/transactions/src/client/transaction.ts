@@ -46,7 +46,7 @@ interface TransactionCalls {
    */
   readonly http: (name: string) => HttpWork;
   /**
-   * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
+   * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside the run.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
    * error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook.
    * It may use any database, whereas an ORM's own transaction hooks must use only their own.
@@ -77,11 +77,7 @@ export interface Naming {
 
 /** The function, the ORMs and the options that all attempts of one run share. @internal */
 export interface Job<T> {
-  /** The `Transactions` object. Only its own nested runs join this one. */
-  readonly owner: object;
-  /** The run of another `Transactions` object within which this one was started. */
-  readonly outer: Transaction | undefined;
-  /** Makes a call in the async context in which the outermost run was entered. */
+  /** Makes a call in the async context in which `run` was called. */
   readonly outside: ReturnType<typeof captureContext>;
   readonly work: (tx: DistributedTransaction) => PromiseLike<T>;
   /** The ORMs to enlist, in the order of `participants`. Runs that took connections in different orders could deadlock. */
@@ -134,8 +130,6 @@ export class Transaction<T = unknown> {
   readonly worked: Deferred = deferred();
   /** Resolves when all databases have committed, which answers the ORMs' `COMMIT`. */
   readonly decided: Deferred = deferred();
-  /** What the application's function receives. */
-  handles: DistributedTransaction | undefined;
   /** Whether no attempt may follow this one, because it has called a function that must not be repeated. */
   isLast = false;
   hasReturned = false;
@@ -152,10 +146,6 @@ export class Transaction<T = unknown> {
   failedAt: string | undefined;
   /** The participant at which a statement has waited for a lock until our own limit. */
   timedOutAt: string | undefined;
-  /** Number of nested calls of `run` that are in progress. */
-  joinedRuns = 0;
-  /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
-  private joinedFailure: { readonly cause: unknown } | undefined;
   private readonly options: AttemptOptions;
   private hasThrown = false;
   private onAllVotes: (() => void) | undefined;
@@ -202,14 +192,12 @@ export class Transaction<T = unknown> {
       }
     }
     this.checkOpen();
-    const handles: DistributedTransaction = (this.handles = {
+    const handles: DistributedTransaction = {
       id: this.id,
       http: (name) => ({ add: async (work) => (await this.branch(name, "http")).add(work) }),
       afterCommit: (hook) => this.afterCommit(hook),
-    });
-    const value = await new Promise<T>((resolve) => this.open(0, handles, resolve));
-    this.checkJoinedRuns();
-    return value;
+    };
+    return new Promise<T>((resolve) => this.open(0, handles, resolve));
   }
 
   afterCommit(hook: () => unknown): void {
@@ -238,13 +226,6 @@ export class Transaction<T = unknown> {
     if (this.isClosed) return;
     this.thrown ??= thrown;
     this.interrupt(thrown);
-  }
-
-  /** Notes that a nested call of `run` has failed. */
-  failJoinedRun(cause: unknown, isRunning: boolean): void {
-    this.joinedFailure ??= { cause };
-    // After a timeout or a cancellation the nested work is still running, and only the end of the attempt stops it.
-    if (isRunning) this.interrupt(cause);
   }
 
   /**
@@ -320,7 +301,6 @@ export class Transaction<T = unknown> {
     try {
       this.isLast = !this.job.mayRepeat;
       const value = await this.job.work(handles);
-      this.checkJoinedRuns();
       await this.flush(handles);
       this.hasReturned = true;
       this.onAllVotes = () => resolve(value);
@@ -349,14 +329,6 @@ export class Transaction<T = unknown> {
       if (hasWritten || count <= all.length) for (const other of all) due.add(other);
       due.delete(orm);
     }
-  }
-
-  private checkJoinedRuns(): void {
-    if (this.joinedRuns > 0) throw new QuorateError("aborted", "nothing was committed: await each nested run");
-    if (this.joinedFailure === undefined) return;
-    const reason =
-      "nothing was committed: a nested run has failed, and its error was caught; if the outer run should go on without it, use a savepoint or transactions.outside()";
-    throw new QuorateError("aborted", reason, "never", this.joinedFailure);
   }
 
   private async participant<Of extends Type>(

@@ -24,7 +24,6 @@ import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
 import { Coordinator } from "./coordinator.ts";
-import { joinRun } from "./joined-run.ts";
 import {
   checkRun,
   type Committed,
@@ -119,8 +118,8 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Calls `work` in the async context in which the surrounding run was entered, and so outside its ambient transactions
-   * too. A `run` in it is a separate transaction, and `strict` allows its queries.
+   * Calls `work` in the async context in which the surrounding run was called, and so outside that run's ambient
+   * transactions too. `strict` allows its queries.
    * @throws the error of `work`. Its queries that have succeeded stay committed.
    * @example
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
@@ -139,16 +138,16 @@ export class Transactions<Participants extends Addresses = Addresses> {
    */
   async afterCommit(hook: () => unknown): Promise<void> {
     // A failed run counts even if it is over, because one of its tasks may be about to announce work that was rolled back.
-    const tx = this.ownAttempt(scopes.getStore()?.tx);
-    if (tx === undefined || (tx.hasCommitted && tx.job.hasEnded)) await hook();
+    const tx = scopes.getStore()?.tx;
+    if (!(tx instanceof Transaction) || (tx.hasCommitted && tx.job.hasEnded)) await hook();
     else tx.afterCommit(hook);
   }
 
   /**
    * Opens a transaction of your ORM in each database, calls `work` with their handles, and commits all of them or none. A query
    * that does not use a handle is no part of the transaction. `work` is called at most once, unless you pass `retry`.
-   * Put side effects such as mail into {@link afterCommit}. A call within another `run` joins that transaction,
-   * and commits with it. If it fails, the outer run cannot commit either.
+   * Put side effects such as mail into {@link afterCommit}. Each call is a transaction of its own, even within
+   * another `run`. To make a function a part of your transaction, pass it the handles.
    *
    * @returns The result of `work`, once the transaction has committed.
    * @throws `OutcomeUnknown` if the deciding database stopped answering during the commit. Then the transaction may
@@ -177,14 +176,11 @@ export class Transactions<Participants extends Addresses = Addresses> {
     options?: TransactionRunOptions & OrmOptions<Participants, Names>,
   ): Promise<T | undefined>;
   async run<T>(work: (tx: never) => PromiseLike<T>, options: object = {}): Promise<T | undefined> {
-    const job = this.jobOf(work, options);
-    const outer = this.ownAttempt(job.outer);
-    // A nested call is accepted even during `close`, which waits for the outer run.
-    return !outer || outer.hasCommitted ? (await this.start(job, options)).value : joinRun(outer, job, options);
+    return (await this.start(this.jobOf(work, options), options)).value;
   }
 
   /**
-   * Performs an outermost {@link run}, and resolves to all that is known about its commit.
+   * Performs a {@link run}, and resolves to all that is known about its commit.
    * @internal
    */
   commit<T, Names extends OrmName<Participants> = OrmName<Participants>>(
@@ -285,12 +281,6 @@ export class Transactions<Participants extends Addresses = Addresses> {
     return this.close();
   }
 
-  /** Returns `tx` or the attempt around it that belongs to this object, even if it has ended. */
-  private ownAttempt(tx: unknown): Transaction | undefined {
-    if (!(tx instanceof Transaction)) return undefined;
-    return tx.job.owner === this ? tx : this.ownAttempt(tx.job.outer);
-  }
-
   /** @throws TypeError or RangeError for an invalid argument of `run`, or QuorateError `cancelled` */
   private jobOf<T>(work: (tx: never) => PromiseLike<T>, options: TransactionRunOptions & OrmOptions): Job<T> {
     checkRun(work, options);
@@ -304,14 +294,8 @@ export class Transactions<Participants extends Addresses = Addresses> {
     const orms = used.map(([name, adapter]) => ({ name, adapter, options: own.get(name) }));
     const unused = [...own.keys()].find((name) => !using.includes(name));
     if (unused !== undefined) throw new TypeError(`with names ${unused}, which is no database that this run uses`);
-    // The hooks that an ORM calls after its commit or rollback are outside their run. The tasks of a failed attempt are
-    // not, because their nested runs would commit a part of its work.
-    const { tx, enlistment } = scopes.getStore() ?? {};
-    const outer =
-      tx instanceof Transaction ? (tx.hasCommitted || enlistment?.isAnswered ? tx.job.outer : tx) : undefined;
-    const outside = outer?.job.outside ?? captureContext();
     // The cast is safe because the function gets a handle for each of these ORMs.
-    return { owner: this, outer, outside, work: work as Job<T>["work"], orms, isStrict: this.isStrict, mayRepeat };
+    return { outside: captureContext(), work: work as Job<T>["work"], orms, isStrict: this.isStrict, mayRepeat };
   }
 
   private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {

@@ -54,6 +54,8 @@ interface KyselyBuilder<Handle> {
 
 interface MikroManager {
   flush(): Promise<void>;
+  fork(): MikroManager;
+  isInTransaction(): boolean;
   getEventManager(): { registerSubscriber(subscriber: object): void };
   transactional(work: never, options?: object): Promise<unknown>;
   getConnection(type: "write"): { getNativeClient(): Promise<unknown> };
@@ -204,8 +206,11 @@ export function fromMikroOrm<Manager extends MikroManager>(
         // The run has flushed. Skip the flush that follows, whose hooks would be outside the other databases' transactions.
         fork.flush = async () => void Reflect.deleteProperty(fork, "flush");
       };
+      // Within another transaction, MikroORM would only set a savepoint. Its REQUIRES_NEW is no cure, because that
+      // suspends the other transaction, which may belong to a request that is still running.
+      const em = orm.em.isInTransaction() ? orm.em.fork() : orm.em;
       // The cast is safe because a fork has its parent's type.
-      return orm.em.transactional(flushedWork as never, { ...options });
+      return em.transactional(flushedWork as never, { ...options });
     },
     async flush(handle) {
       const fork: Manager = Object(handle);

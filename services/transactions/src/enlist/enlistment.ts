@@ -23,7 +23,7 @@ const BEGIN = /^\s*(BEGIN|START TRANSACTION)\b/i;
 const END = /^\s*(?:(COMMIT)|ROLLBACK)[\s;]*(?:\/\*[^*]*\*\/[\s;]*)?$/i;
 const PLAIN: Route = { type: "plain" };
 const NO_BEGIN =
-  "its ORM has begun no transaction on the enlisted pool: call run() outside any other transaction, such as that of @Transactional(), and enlist the pool that the ORM uses";
+  "its ORM has begun no transaction on the enlisted pool: let openWith always begin a new one, as REQUIRES_NEW does, and enlist the pool that the ORM uses";
 const ENDED_EARLY =
   "the application has ended the transaction: return from the function to commit, or throw to roll back";
 
@@ -50,8 +50,6 @@ export class Enlistment implements LeaseHolder {
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
-  /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
-  isAnswered = false;
   /** Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead. */
   isBeginning = false;
   private readonly tx: Attempt;
@@ -59,6 +57,8 @@ export class Enlistment implements LeaseHolder {
   private readonly adapter: Adapter<unknown, unknown>;
   /** The lease on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
   private leased: Lease | undefined;
+  /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
+  private isAnswered = false;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
 

@@ -43,10 +43,11 @@ export class Orm<out Handle = unknown, in Options = never> {
 
   /**
    * Lets another library open the transaction on the same pool, such as one that provides `@Transactional()`.
-   * @param open - Must begin a new transaction, call `work` with its handle, and end the transaction when `work` has ended.
+   * @param open - Must begin a new transaction, even within another one, call `work` with its handle, and end the
+   *   transaction when `work` has ended.
    * @throws TypeError unless `open` is a function, and for MikroORM
    * @example
-   * fromTypeOrm(dataSource).openWith((work) => txHost.withTransaction(() => work(txHost.tx)));
+   * fromTypeOrm(dataSource).openWith((work) => txHost.withTransaction(Propagation.RequiresNew, () => work(txHost.tx)));
    */
   openWith<OwnHandle = Handle, OwnOptions = never>(
     open: Open<OwnHandle, OwnOptions>,

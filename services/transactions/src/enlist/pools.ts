@@ -16,7 +16,6 @@ interface Scope {
   readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
   readonly enlistment?: {
-    readonly isAnswered: boolean;
     isWaitingFor(pool: Lender): boolean;
     lease(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
   };
