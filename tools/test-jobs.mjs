@@ -58,6 +58,7 @@ const ROWS = {
       "/mariadb.",
       "/mariadb-refusals.",
       "/participants/contention.",
+      "/participants/deadlocks.",
       "/participants/identity.",
       "/participants/isolation.",
       "/participants/old-markers.",

@@ -19,11 +19,13 @@ const PROGRAM = path.join(BASE, IS_MYSQL ? "bin/mysqld" : "sbin/mariadbd");
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON bank.* TO 'bank'@'%';
+GRANT PROCESS ON *.* TO 'bank'@'%';
 GRANT ALL ON \`quorate_%\`.* TO 'bank'@'%';
 CREATE USER IF NOT EXISTS 'admin'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;
 `;
-const START_MYSQL = `${START}GRANT XA_RECOVER_ADMIN ON *.* TO 'bank'@'%';\n`;
+const START_MYSQL = `${START}GRANT XA_RECOVER_ADMIN ON *.* TO 'bank'@'%';
+GRANT SELECT ON performance_schema.data_lock_waits TO 'bank'@'%';\n`;
 
 export class MariaDbServer {
   static readonly isMySql: boolean = IS_MYSQL;

@@ -281,10 +281,10 @@ describe("without `retry`", () => {
     });
   }
 
-  test("a deadlock across databases ends at the time limit, and its error names the cures", async () => {
-    const [error] = await deadlock(NAMES, [{ timeoutMs: 4000 }]);
-    assert.equal(error.code, "unavailable");
-    assert.match(error.message, /at stock: .*one order.*retry: true/);
+  test("a deadlock across databases rejects one run, and its error names the cures", async () => {
+    const errors = await deadlock(NAMES);
+    assert.deepEqual([errors.length, errors[0].code], [1, "aborted"]);
+    assert.match(errors[0].message, /deadlock across databases: .*one order.*retry: true/);
   });
 
   test("a statement has no label, causes no probe, and may wait for a lock for all of the run's time", () =>
@@ -292,7 +292,7 @@ describe("without `retry`", () => {
       const sql =
         "SELECT current_query() AS text, pg_backend_pid() AS pid, setting FROM pg_settings WHERE name = 'lock_timeout'";
       const [{ text, pid, setting }] = (await orders.query(sql)).rows;
-      await stock.query("SELECT sleep(0.2)");
+      await stock.query("SELECT sleep(0.05)");
       const [{ query }] = await rows("orders", `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`);
       assert.deepEqual([text, query, setting > 30_000], [sql, sql, true]);
     }));

@@ -12,7 +12,7 @@ const [id, last, moment, fatal] = process.argv.slice(2);
 const FIRST = /tcp_keepalives_idle|@quorate = GET_LOCK/;
 /** Matches what is sent only if the machine is slow: the probes, the claim, and the vote that follows a running probe. */
 const OPTIONAL =
-  /quorate_probe|SHOW (PROCESSLIST|GLOBAL)|DO GET_LOCK|lock_shared[^;]*$|END AS vote|branch IS NULL LIMIT 0/;
+  /quorate_probe|waits at|one = 0 FOR UPDATE|SHOW (PROCESSLIST|GLOBAL)|DO GET_LOCK|lock_shared[^;]*$|END AS vote|branch IS NULL LIMIT 0/;
 const branches = new Set();
 let requests = 0;
 

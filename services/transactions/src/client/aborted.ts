@@ -28,6 +28,14 @@ export class LostCommit extends QuorateError {
   }
 }
 
+/** The error of the run that was rolled back to end a deadlock across databases. Its `code` is `aborted`. */
+export class Deadlock extends QuorateError {
+  constructor(participant: string) {
+    const remedy = `lock rows in one order everywhere, and ${AGAIN}, or pass retry: true`;
+    super("aborted", `${OUTCOME}: the run was waiting at ${participant} in a deadlock across databases: ${remedy}`);
+  }
+}
+
 /**
  * The error of a run whose deciding database stopped answering during the commit. Either everything is
  * committed or nothing is. Its `code` is `unavailable`, and its `outcome` is `unknown`.
@@ -102,7 +110,7 @@ export function explained(
 function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[], next: string): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
-    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; if runs deadlock across databases, lock rows in one order everywhere, or pass retry: true; an ORM's transaction hook that queries another database can block both pools, so move that query to afterCommit`;
+    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; lock rows in one order everywhere, because not every deadlock across databases can be seen; an ORM's transaction hook that queries another database can block both pools, so move that query to afterCommit`;
   }
   if (wasRefused(error)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${AGAIN}`;

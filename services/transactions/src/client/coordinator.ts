@@ -19,6 +19,7 @@ import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
 import { LostCommit } from "./aborted.ts";
+import { Deadlocks } from "./deadlocks.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
@@ -40,6 +41,7 @@ export interface Plan {
 
 export class Coordinator {
   readonly participants: Connections;
+  readonly deadlocks: Deadlocks;
   private readonly directory: Directory;
   /**
    * Recovery has its own connections. In a shared pool, all connections could be taken by transactions that wait for
@@ -58,6 +60,12 @@ export class Coordinator {
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
     this.keys = new KeyTable(this.participants, directory.databases.at(-1)!.name);
+    const readerOf = async (name: string) => {
+      const database = await this.participants.get(name);
+      return database?.type === "http" ? undefined : database?.waits;
+    };
+    const names = directory.databases.map(({ name }) => name);
+    this.deadlocks = new Deadlocks({ names, readerOf, ledgerOf: (name) => directory.known(name)?.ledger }, logger);
     this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
       timers: backgroundTimers,

@@ -14,7 +14,7 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
-import { explained, HOOK_ADVICE, LostCommit, OutcomeUnknown, ownFailure, wasRefused } from "./aborted.ts";
+import { Deadlock, explained, HOOK_ADVICE, LostCommit, OutcomeUnknown, ownFailure, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordinator, Plan } from "./coordinator.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
@@ -229,7 +229,7 @@ export class Run<T> {
     const { coordinator } = this.context;
     const starting = coordinator.name(this.databases, plan);
     const { id, decider } = starting instanceof Promise ? await starting : starting;
-    const { participants } = coordinator;
+    const { participants, deadlocks } = coordinator;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may retry.
     const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
@@ -242,7 +242,7 @@ export class Run<T> {
       const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
       this.log("error", { tx: tx.id, err }, text);
     };
-    const options = { id, decider, participants, limits, contender, interrupt, onHookError };
+    const options = { id, decider, participants, limits, contender, deadlocks, interrupt, onHookError };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));
@@ -323,7 +323,8 @@ export class Run<T> {
   private mayRetry(error: unknown, progress: Progress): boolean {
     const { tx } = progress;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
-    const isPassing = error !== tx?.thrown && (error instanceof LostCommit || isTemporary(error));
+    const isPassing =
+      error !== tx?.thrown && (error instanceof LostCommit || error instanceof Deadlock || isTemporary(error));
     if (tx === undefined) return isPassing;
     // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
     if (error !== tx.thrown && wasRefused(error)) return ++this.refusals === 1;

@@ -17,6 +17,7 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { ended } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
+import type { Deadlocks } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
 
 type Type = OpenParticipant["type"];
@@ -98,6 +99,7 @@ export interface AttemptOptions extends Naming {
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly contender: Contender;
+  readonly deadlocks: Deadlocks;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
   /** Logs the error of an ORM's own after-commit hook. */
@@ -157,7 +159,12 @@ export class Transaction<T = unknown> {
     this.job = job;
     this.limits = options.limits;
     this.interrupt = options.interrupt;
-    this.waits = new Waits(options.contender, job.mayRepeat && job.orms.length > 1, options.interrupt);
+    this.waits = new Waits(
+      options.contender,
+      job.mayRepeat,
+      options.interrupt,
+      job.orms.length > 1 && options.deadlocks,
+    );
   }
 
   /** Whether the run and this attempt's function have ended. Timers that inherit its async context may then use the pools. */

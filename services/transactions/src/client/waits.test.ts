@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { Contender, Contention } from "./contender.ts";
+import type { Deadlocks } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
 
 function timers(): number {
@@ -10,11 +11,13 @@ function timers(): number {
 }
 
 test("a statement that never ends leaves no timer behind once its attempt is over", () => {
-  const waits = new Waits(new Contender(new Contention()), true, assert.fail);
+  let isWatched = false;
+  const deadlocks = { watch: () => ((isWatched = true), () => void (isWatched = false)) } as unknown as Deadlocks;
+  const waits = new Waits(new Contender(new Contention()), true, () => assert.fail(), deadlocks);
   const before = timers();
-  waits.start({} as Database, {} as DatabaseBranch);
-  assert.equal(timers(), before + 1);
+  waits.start({} as Database, {} as DatabaseBranch, 1);
+  assert.deepEqual([timers(), isWatched], [before + 1, true]);
 
   waits.stop();
-  assert.equal(timers(), before);
+  assert.deepEqual([timers(), isWatched], [before, false]);
 });

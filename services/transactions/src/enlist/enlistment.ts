@@ -197,7 +197,7 @@ export class Enlistment implements LeaseHolder {
     const { tx, name } = this;
     const startMs = performance.now();
     if (!isStream) this.queries++;
-    tx.waits.start(this.database, branch);
+    tx.waits.start(this.database, branch, startMs);
     return (error, result) => {
       if (!isStream) this.queries--;
       tx.waits.end(branch);

@@ -25,8 +25,24 @@ export interface Database {
   admit(link: Link, limitMs: number): Promise<void>;
   /** Returns a branch that has yet to begin, on a connection that was admitted. */
   branchOn(link: Link, tx: TxId, limits: BranchLimits): DatabaseBranch;
+  readonly waits: WaitReader;
+}
+
+/** Asks a database about its waiting sessions, on our own connections. Sessions are named by the server's ids. */
+export interface WaitReader {
+  lockWaits(): Promise<LockWaits>;
+  /** Finds the sessions that carry one of these notes (see {@link DatabaseBranch.note}). */
+  holdersOf(notes: readonly string[]): Promise<readonly (readonly [session: string, note: string])[]>;
   /** Whether the statement with this label may be waiting for a lock, as opposed to being slow. */
   mayBeWaiting(label: string): Promise<boolean>;
+}
+
+export interface LockWaits {
+  readonly locks: readonly (readonly [waiter: string, blocker: string])[];
+  /** The sessions that wait for a lock whose holders the server does not show. */
+  readonly hidden: readonly string[];
+  /** Why `locks` is incomplete, with a remedy. */
+  readonly obstacle?: string;
 }
 
 export interface BranchOptions {
@@ -73,6 +89,10 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
     this.link = options.link;
   }
 
+  get participant(): string {
+    return this.options.participant;
+  }
+
   /** @param sql - The statement with which the ORM would have begun its transaction. */
   abstract begin(sql: string): Promise<void>;
 
@@ -86,6 +106,18 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
 
   /** Returns other sessions' statements that wait, or may be waiting, for the locks of this idle branch. */
   abstract blocked(): Promise<readonly BlockedStatement[]>;
+
+  /** Returns the server's id of the branch's session. It does not use the branch's connection, which may be waiting. */
+  abstract session(): Promise<string | undefined>;
+
+  /** Attaches short texts to this idle session, which other sessions can find. They end with the branch, at the latest. */
+  abstract note(notes: readonly string[]): Promise<unknown>;
+
+  /**
+   * Makes this idle session wait briefly for other branches' sessions, in a way that the server's own search for deadlocks
+   * sees. Resolves to whether the server has chosen this session as a victim. Only servers with hidden waits need this.
+   */
+  waitFor?(sessions: readonly string[]): Promise<boolean>;
 
   /** Writes to one of our tables, after the application's last statement. */
   abstract write(sql: string): Promise<unknown>;

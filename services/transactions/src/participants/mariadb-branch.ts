@@ -9,7 +9,13 @@ import type { Outcome, TxId } from "@quorate/commit";
 import { branchId } from "@quorate/commit/ledger";
 import { isError } from "@quorate/kernel";
 
-import { type BlockedStatement, type BranchOptions, DatabaseBranch, type Vote } from "./database-branch.ts";
+import {
+  type BlockedStatement,
+  type BranchOptions,
+  DatabaseBranch,
+  type Vote,
+  type WaitReader,
+} from "./database-branch.ts";
 import { isServerError } from "./link.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
 import { codeOf, hasCause } from "./participant.ts";
@@ -21,6 +27,10 @@ import { codeOf, hasCause } from "./participant.ts";
 const INTERRUPTED = new Set([1053, 1180, 1317, 1401, 1927, 1969]);
 /** The errors with which the server rolls back the whole transaction, and not only the statement. */
 const ROLLED_BACK = ["ER_LOCK_DEADLOCK", "ER_CHECKREAD"];
+/** The numbers of the errors for a deadlock, and for one of user locks in MySQL. */
+const DEADLOCKS = new Set([1213, 3058]);
+/** Each branch holds a user lock that is named after its session, so that others can wait for it. */
+const OWN_LOCK = "concat('quorate ', connection_id())";
 
 /** What a branch must know about its connection. */
 export interface MariaDbSession {
@@ -35,6 +45,7 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
   readonly schema: string;
   /** Ends the session that holds a user lock. */
   readonly cancelSession: (sessionLock: string) => Promise<void>;
+  readonly waits: WaitReader;
 }
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
@@ -42,7 +53,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   /** The session takes a user lock of this name, by which mariadb-cancel.ts finds it. */
   private readonly sessionLock = randomUUID();
   /** The statement that takes back our settings and user locks. */
-  private restore = `SET @quorate = RELEASE_LOCK('${this.sessionLock}')`;
+  private restore = `SET @quorate = RELEASE_LOCK('${this.sessionLock}'), @quorate = RELEASE_LOCK(${OWN_LOCK})`;
+  private sessionId: Promise<string | undefined> | undefined;
+  private notes: readonly string[] = [];
 
   async begin(sql: string): Promise<void> {
     const { limits, checksSnapshots, schema } = this.options;
@@ -56,7 +69,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       // statement that had to wait for a row.
       ...(checksSnapshots && limits.level && { innodb_snapshot_isolation: "0" }),
     };
-    let set = `SET @quorate = GET_LOCK('${this.sessionLock}', 0)`;
+    let set = `SET @quorate = GET_LOCK('${this.sessionLock}', 0), @quorate = GET_LOCK(${OWN_LOCK}, 0)`;
     for (const [name, value] of Object.entries(settings)) {
       set += `, @quorate_${name} = @@${name}, ${name} = ${value}`;
       this.restore += `, ${name} = @quorate_${name}`;
@@ -83,6 +96,40 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   async blocked(): Promise<readonly BlockedStatement[]> {
     return this.failure === undefined ? blockedStatements(() => this.working(), this.options.database) : [];
+  }
+
+  /** The id at the login would be wrong behind a proxy, so we ask who holds our lock. */
+  session(): Promise<string | undefined> {
+    return (this.sessionId ??= this.options.waits.holdersOf([this.sessionLock]).then(
+      ([held]) => held?.[0],
+      () => (this.sessionId = undefined),
+    ));
+  }
+
+  async note(notes: readonly string[]): Promise<void> {
+    const { isMariaDb, schema } = this.options;
+    const added = notes.filter((note) => !this.notes.includes(note));
+    if (added.length === 0) return;
+    const link = this.working();
+    this.notes = [...this.notes, ...added];
+    for (const note of added) this.restore += `, @quorate = RELEASE_LOCK('${note}')`;
+    const take = link.send(`DO ${added.map((note) => `GET_LOCK('${note}', 0)`).join()}`);
+    // MariaDB shows a transaction as a blocker only once it has an id, which this empty read gives it. That fails
+    // without harm in a read-only transaction.
+    await Promise.all([take, isMariaDb && link.send(`SELECT 1 FROM ${schema}.identity WHERE one = 0 FOR UPDATE`)]);
+  }
+
+  /** User locks are metadata locks, so the server looks for a cycle among both. MySQL waits only for whole seconds. */
+  override async waitFor(sessions: readonly string[]): Promise<boolean> {
+    const limit = this.options.isMariaDb ? 0.02 : 1;
+    const waits = sessions.map((id) => `IF(GET_LOCK('quorate ${id}', ${limit}), RELEASE_LOCK('quorate ${id}'), 0)`);
+    try {
+      await this.working().send(`SET @quorate = ${waits.join(" + ")}`);
+      return false;
+    } catch (error) {
+      this.onResult(error);
+      return DEADLOCKS.has(Object(error).errno);
+    }
   }
 
   write(sql: string): Promise<unknown> {

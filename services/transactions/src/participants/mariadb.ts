@@ -26,7 +26,7 @@ import { checkIdentity, otherPool } from "./identity.ts";
 import { Link } from "./link.ts";
 import { endOf, MariaDbBranch, type MariaDbSession, seconds, xid } from "./mariadb-branch.ts";
 import { cancelInMariaDb } from "./mariadb-cancel.ts";
-import { LOCK_STATE, ROW_LOCK_WAITS } from "./mariadb-locks.ts";
+import { MariaDbWaits } from "./mariadb-locks.ts";
 import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
@@ -100,6 +100,7 @@ export class MariaDbParticipant implements Participant, Database {
   private readonly branches: string;
   private readonly identityQuery: string;
   readonly name: string;
+  readonly waits: MariaDbWaits = new MariaDbWaits((...texts) => this.query(texts.map((text) => [text])));
   private readonly hasPassword: boolean;
   private readonly url: URL;
   private readonly identity: string | undefined;
@@ -341,9 +342,9 @@ export class MariaDbParticipant implements Participant, Database {
   }
 
   branchOn(link: Link, tx: TxId, limits: BranchLimits): MariaDbBranch {
-    const { name: participant, schema, cancelSession } = this;
+    const { name: participant, schema, cancelSession, waits } = this;
     const [session, explain] = [this.admitted.get(link.session)!, (error: unknown) => this.explain(error)];
-    return new MariaDbBranch({ link, tx, participant, schema, limits, explain, cancelSession, ...session });
+    return new MariaDbBranch({ link, tx, participant, schema, limits, explain, cancelSession, waits, ...session });
   }
 
   /** Begins a branch on a connection of our own. @throws ParticipantError */
@@ -355,12 +356,6 @@ export class MariaDbParticipant implements Participant, Database {
     } catch (error) {
       throw this.explain(error);
     }
-  }
-
-  async mayBeWaiting(label: string): Promise<boolean> {
-    if (Number((await this.rows(ROW_LOCK_WAITS))[0]?.["Value"]) !== 0) return true;
-    const sessions = await this.rows("SHOW PROCESSLIST");
-    return sessions.some(({ Info, State }) => String(Info).startsWith(label) && LOCK_STATE.test(String(State)));
   }
 
   /** @throws ParticipantError if the connection leads to another database */

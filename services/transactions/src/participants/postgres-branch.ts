@@ -24,6 +24,8 @@ const TAKE_OVER = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
 /** The statement that makes the commit wait for the disk, even if the session has turned `synchronous_commit` off. */
 const DURABLE =
   "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
+/** Asks for the server's process in a transaction of its own, because the query takes a snapshot. */
+const ASK_PID = "BEGIN; SELECT pg_backend_pid()::text; COMMIT; ";
 const WRITES = new Set(["INSERT", "UPDATE", "DELETE", "MERGE"]);
 const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
@@ -35,6 +37,8 @@ export const PREPARED_OFF =
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {
+  /** The server's process. Behind a pooler, each transaction may get another. */
+  readonly pid: string;
   /** Whether the connection leads through a pooler, which announces a process id of its own at the login. */
   readonly isPooled: boolean;
   readonly hasUserTimeout: boolean;
@@ -45,10 +49,13 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   private role = "none";
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
+  private pid = this.options.pid;
+  /** The comment with the notes that other sessions see, until the application's next statement replaces it. */
+  private comment = "";
 
   /** None of these statements takes a snapshot, so the ORM can still set its isolation level. */
   async begin(sql: string): Promise<void> {
-    const { limits, hasUserTimeout } = this.options;
+    const { limits, isPooled, hasUserTimeout } = this.options;
     const { lockMs, idleMs, level } = limits;
     const timeouts = Object.entries({ lock_timeout: lockMs, idle_in_transaction_session_timeout: idleMs });
     const first = timeouts.map(([name, ms]) => `SHOW ${name}; SET LOCAL ${name} = ${ms}`);
@@ -57,7 +64,9 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     first.push(`SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}; SET LOCAL tcp_keepalives_interval = 1`);
     if (hasUserTimeout) first.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
     if (level !== undefined) first.push(`SET TRANSACTION ISOLATION LEVEL ${level}; SHOW role`);
-    const shown = (await this.working().rows(`${sql}\n; ${first.join("; ")}`)).map((row) => row[0]!);
+    const request = `${isPooled ? ASK_PID : ""}${sql}\n; ${first.join("; ")}`;
+    const shown = (await this.working().rows(request)).map((row) => row[0]!);
+    if (isPooled) this.pid = shown.shift()!;
     const second =
       level === undefined ? [] : [AS_LOGIN, TAKE_TICKET, `SET LOCAL role = ${pg.escapeLiteral(shown[2]!)}`];
     // If the application has given its session a stricter timeout than ours, we restore that timeout.
@@ -68,6 +77,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   }
 
   objectionTo(sql: string): Error | undefined {
+    this.comment = "";
     const ending = endingIn(sql);
     if (ending !== undefined) this.failure ??= this.error(`${ending} is refused: run() commits all participants`);
     return this.failure;
@@ -86,7 +96,17 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   async blocked(): Promise<readonly BlockedStatement[]> {
     // A branch without locks is not asked, because the query would take the transaction's snapshot too early.
     if (!this.isUsed || this.failure !== undefined) return [];
-    return (await this.unlessFailed(BLOCKED)).map(([text = ""]) => ({ text, isCertain: true }));
+    return (await this.unlessFailed(this.comment + BLOCKED)).map(([text = ""]) => ({ text, isCertain: true }));
+  }
+
+  session(): Promise<string> {
+    return Promise.resolve(this.pid);
+  }
+
+  /** A statement that is only a comment takes no snapshot, and works even in a transaction that has failed. */
+  async note(notes: readonly string[]): Promise<void> {
+    const comment = `/* ${notes.join(" ")} */`;
+    if (comment !== this.comment) await this.working().send((this.comment = comment));
   }
 
   write(sql: string): Promise<unknown> {

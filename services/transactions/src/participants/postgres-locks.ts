@@ -1,9 +1,11 @@
 /**
- * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, and the query for the
- * statements that a branch blocks.
+ * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, and the queries that show who
+ * waits for whom.
  */
 
 import pg from "pg";
+
+import type { WaitReader } from "./database-branch.ts";
 
 /** Returns to the role of the login until the end of the transaction. */
 export const AS_LOGIN = "SET LOCAL role TO DEFAULT";
@@ -41,3 +43,24 @@ export const BLOCKED: string = `SAVEPOINT quorate_probe; ${AS_LOGIN}; SELECT pg_
     UNION SELECT waits.pid, waits.query FROM waits JOIN behind ON behind.pid = ANY(blockers)
   ) SELECT query FROM behind;
   ROLLBACK TO quorate_probe; RELEASE quorate_probe`;
+
+const WAITING = "FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
+
+/** A note is a comment in the last statement of its session. A role can read the statements of its own sessions. */
+export function postgresWaits(rows: (text: string) => Promise<readonly Record<string, string>[]>): WaitReader {
+  return {
+    async lockWaits() {
+      const found = await rows(`SELECT pid::text, unnest(pg_blocking_pids(pid))::text AS blocker ${WAITING}`);
+      return { locks: found.map(({ pid, blocker }) => [pid!, blocker!]), hidden: [] };
+    },
+    async holdersOf(notes) {
+      const found = await rows(
+        "SELECT pid::text, query FROM pg_stat_activity WHERE query LIKE '/* quorate % waits at %'",
+      );
+      return found.flatMap(({ pid, query }) =>
+        notes.filter((note) => query!.includes(note)).map((note) => [pid!, note] as const),
+      );
+    },
+    mayBeWaiting: async (label) => (await rows(`SELECT ${WAITING} AND query LIKE '${label}%'`)).length > 0,
+  };
+}

@@ -38,6 +38,8 @@ export class PostgresRequest {
 
   handleCommandComplete(): void {}
 
+  handleEmptyQuery(): void {}
+
   handleError(error: Error): void {
     this.callback?.(error);
   }

@@ -16,7 +16,7 @@ import { firstUseStatement } from "@quorate/postgres";
 import pg from "pg";
 
 import { within } from "../time.ts";
-import { beginOwn, type Database } from "./database-branch.ts";
+import { beginOwn, type Database, type WaitReader } from "./database-branch.ts";
 import { lossWarning } from "./durability.ts";
 import { checkIdentity, otherPool } from "./identity.ts";
 import { Link } from "./link.ts";
@@ -41,7 +41,7 @@ import {
   PREPARED_OFF,
   resultWithin,
 } from "./postgres-branch.ts";
-import { AS_LOGIN, claimKey } from "./postgres-locks.ts";
+import { AS_LOGIN, claimKey, postgresWaits } from "./postgres-locks.ts";
 import { POSTGRES_SCHEMA, schemaError, TRANSACTION_TABLES } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -90,6 +90,7 @@ export class PostgresParticipant implements Participant, Database {
   /** The schema of our tables. */
   readonly schema: string = POSTGRES_SCHEMA;
   readonly name: string;
+  readonly waits: WaitReader = postgresWaits((text) => this.rows(text));
   private readonly url: string;
   private readonly identity: string | undefined;
   /** Connections that have been verified to lead to the checked database. */
@@ -263,7 +264,7 @@ export class PostgresParticipant implements Participant, Database {
     const [row = []] = await within(performance.now() + limitMs, link.rows(SESSION)).catch((error: unknown) =>
       hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error),
     );
-    const [identity, role = "", pid, version] = row;
+    const [identity, role = "", pid = "", version] = row;
     if (this.identity !== undefined && identity !== this.identity) {
       // The pool is not to blame if the database at our own address was replaced too.
       const [own] = await this.rows<{ identity: string }>(IDENTITY);
@@ -272,7 +273,7 @@ export class PostgresParticipant implements Participant, Database {
     }
     if (!this.identified.has(link.session) && !this.owners.has(role)) await this.checkOwner(role);
     const isPooled = Number(pid) !== Reflect.get(link.real, "processID");
-    this.admitted.set(link.session, { isPooled, hasUserTimeout: Number(version) >= 120_000 });
+    this.admitted.set(link.session, { pid, isPooled, hasUserTimeout: Number(version) >= 120_000 });
   }
 
   branchOn(link: Link, tx: TxId, limits: BranchLimits): PostgresBranch {
@@ -288,11 +289,6 @@ export class PostgresParticipant implements Participant, Database {
     } catch (error) {
       throw this.explain(error);
     }
-  }
-
-  async mayBeWaiting(label: string): Promise<boolean> {
-    const text = `SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '${label}%'`;
-    return (await this.rows(text)).length > 0;
   }
 
   private async checkOwner(role: string): Promise<void> {

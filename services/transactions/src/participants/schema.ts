@@ -112,6 +112,9 @@ function mariaDbStatements(schema: string, user: string | undefined): readonly s
     `GRANT SELECT ON ${schema}.versions TO ${account}`,
     // Only MySQL has this privilege and executes the comment. MariaDB lets every user list prepared branches.
     `/*!80000 GRANT XA_RECOVER_ADMIN ON *.* TO ${account} */`,
+    // The search for deadlocks across databases needs to see who waits for whom.
+    `GRANT PROCESS ON *.* TO ${account}`,
+    `/*!80000 GRANT SELECT ON performance_schema.data_lock_waits TO ${account} */`,
   ];
 }
 
