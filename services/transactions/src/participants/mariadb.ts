@@ -216,7 +216,7 @@ export class MariaDbParticipant implements Participant, Database {
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
     if (txs.length === 0) return new Set();
-    const rows = await this.rows<{ branch: string } & RowDataPacket>(
+    const rows = await this.quickRows<{ branch: string } & RowDataPacket>(
       `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch IN (?) AND state <> 'refused'`,
       [txs.map((tx) => branchId(tx, this.name))],
     );
@@ -316,11 +316,11 @@ export class MariaDbParticipant implements Participant, Database {
 
   async isRefused(tx: TxId): Promise<boolean> {
     const text = `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch = ? AND state = 'refused'`;
-    return (await this.rows(text, [branchId(tx, this.name)])).length > 0;
+    return (await this.quickRows(text, [branchId(tx, this.name)])).length > 0;
   }
 
   async isClaimed(tx: TxId): Promise<boolean> {
-    return (await this.rows("SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", [tx])).length > 0;
+    return (await this.quickRows("SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", [tx])).length > 0;
   }
 
   close(): Promise<void> {
@@ -440,6 +440,11 @@ export class MariaDbParticipant implements Participant, Database {
   /** Runs a statement as a transaction of its own. */
   rows<Row extends RowDataPacket>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
     return this.query<Row>([[text, values]]);
+  }
+
+  /** Runs one of recovery's reads. A long timeout would keep recovery waiting after a server that had vanished is back. */
+  private quickRows<Row extends RowDataPacket>(text: string, values: readonly unknown[]): Promise<readonly Row[]> {
+    return this.query<Row>([[text, values]], Math.min(this.queryMs, ANSWER_MS));
   }
 
   /**

@@ -193,9 +193,8 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
-    const rows = await this.rows<{ branch: string }>(
+    const rows = await this.quickRows<{ branch: string }>(
       `SELECT branch FROM quorate_tx.branches WHERE branch = ANY(${this.branchArray(txs)}) AND state <> 'refused'`,
-      READ_LOCK_MS,
     );
     return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
   }
@@ -242,12 +241,12 @@ export class PostgresParticipant implements Participant, Database {
 
   async isRefused(tx: TxId): Promise<boolean> {
     const text = `SELECT FROM quorate_tx.branches WHERE branch = ANY(${this.branchArray([tx])}) AND state = 'refused'`;
-    return (await this.rows(text, READ_LOCK_MS)).length > 0;
+    return (await this.quickRows(text)).length > 0;
   }
 
   async isClaimed(tx: TxId): Promise<boolean> {
     const text = `SELECT WHERE NOT pg_try_advisory_xact_lock(${claimKey(tx)})`;
-    return (await this.rows(text)).length > 0;
+    return (await this.quickRows(text)).length > 0;
   }
 
   close(): Promise<void> {
@@ -335,13 +334,25 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   /**
+   * Runs one of recovery's reads. If the server vanishes without closing the connection, a long timeout would keep
+   * recovery waiting after the server is back.
+   */
+  private async quickRows<Row extends pg.QueryResultRow>(text: string): Promise<readonly Row[]> {
+    const limitMs = Math.min(this.queryMs, ANSWER_MS);
+    return (await this.query<Row>(`SET LOCAL lock_timeout = ${READ_LOCK_MS}; ${text}`, limitMs)).rows;
+  }
+
+  /**
    * Runs SQL on a pooled connection, which is discarded after an error.
    * @throws ParticipantError, whose cause is the driver's error
    */
-  private async query<Row extends pg.QueryResultRow>(text: string): Promise<pg.QueryResult<Row>> {
+  private async query<Row extends pg.QueryResultRow>(
+    text: string,
+    limitMs = this.queryMs,
+  ): Promise<pg.QueryResult<Row>> {
     const client = await this.connect().catch((error: unknown) => Promise.reject(this.explain(error)));
     try {
-      const result = await resultWithin<Row>(client, text, this.queryMs);
+      const result = await resultWithin<Row>(client, text, limitMs);
       client.release();
       return result;
     } catch (error) {

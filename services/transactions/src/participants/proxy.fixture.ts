@@ -15,6 +15,8 @@ export interface Proxy {
   readonly hang: () => void;
   /** Makes the connections hang once, as soon as a client sends these bytes. */
   readonly hangAt: (request: string) => void;
+  /** Cuts the client off once, in place of forwarding a request with these bytes. */
+  readonly loseRequest: (request: string) => void;
 }
 
 export async function startProxy(t: TestContext, database: string): Promise<Proxy> {
@@ -22,7 +24,12 @@ export async function startProxy(t: TestContext, database: string): Promise<Prox
   const proxy = await TcpProxy.open({ host: url.hostname, port: Number(url.port) });
   t.after(() => proxy.close());
   url.host = proxy.address;
-  return { url: url.href, hang: () => proxy.hang(), hangAt: (request) => proxy.hangAt(request) };
+  return {
+    url: url.href,
+    hang: () => proxy.hang(),
+    hangAt: (request) => proxy.hangAt(request),
+    loseRequest: (request) => proxy.loseRequest(request),
+  };
 }
 
 /**

@@ -40,7 +40,7 @@ function gapsOf(times: readonly number[]): readonly number[] {
   return times.slice(1).map((ms, index) => ms - times[index]!);
 }
 
-test("the interval of polls doubles with each failure up to 30 s, and a success resets it", () => {
+test("the interval of polls grows to no more than 2 s during an outage, and a success resets it", () => {
   const instance = new TestInstance();
   const times = { stock: [] as number[], orders: [] as number[] };
   const failing = new Set([2, 3, 4, 5, 6, 7, 9]);
@@ -49,8 +49,8 @@ test("the interval of polls doubles with each failure up to 30 s, and a success 
     return name === "stock" && failing.has(count) ? failure("connection lost") : Future.of([]);
   };
   instance.recover({ stock: { inDoubt: inDoubt("stock") }, orders: { inDoubt: inDoubt("orders") } });
-  instance.pass(95_000);
-  assert.deepEqual(gapsOf(times.stock), [1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 1000, 2000]);
+  instance.pass(17_000);
+  assert.deepEqual(gapsOf(times.stock), [1000, 2000, 2000, 2000, 2000, 2000, 2000, 1000, 2000]);
   assert.deepEqual(new Set(gapsOf(times.orders)), new Set([1000]));
   assert.deepEqual(
     instance.events.map(({ type }) => type),

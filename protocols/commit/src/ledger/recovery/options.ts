@@ -7,6 +7,7 @@ import type { Timers } from "../timers.ts";
 export interface RecoveryTimes {
   /** Polling interval for each participant. It doubles with each failure, up to `longestIntervalMs`. */
   readonly intervalMs: number;
+  /** The default is short, because a database that has come back keeps its branches' locks until the next poll. */
   readonly longestIntervalMs: number;
   /** A participant that does not answer for this time is polled again on another connection. */
   readonly pollMs: number;
@@ -19,7 +20,7 @@ export interface RecoveryTimes {
 
 export const RECOVERY_DEFAULTS: RecoveryTimes = {
   intervalMs: 1000,
-  longestIntervalMs: 30_000,
+  longestIntervalMs: 2000,
   pollMs: 30_000,
   sweepMs: 300_000,
 };
