@@ -59,7 +59,7 @@ async function withTypeOrmTransactional() {
     conflict: () => repositories.orders.query(CONFLICT),
     insert: (name, id) => repositories[name].insert({ id }),
     within,
-    subscribers: app.orders.db.subscribers,
+    subscribers: { orders: app.orders.db.subscribers, stock: app.stock.db.subscribers },
     onRollback: hooked.runOnTransactionRollback,
     onCommit: hooked.runOnTransactionCommit,
   };
@@ -182,14 +182,33 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
 test("runOnTransactionCommit is told to use afterCommit for a transaction that is still ending, and that works", async (t) => {
   const { orms, insert, onCommit, subscribers } = LIBRARIES["typeorm-transactional"];
   const [transactions, refusal] = [open(orms), Promise.withResolvers()];
-  subscribers.push({ afterTransactionCommit: () => refusal.promise });
-  t.after(() => subscribers.pop());
+  subscribers.orders.push({ afterTransactionCommit: () => refusal.promise });
+  t.after(() => subscribers.orders.pop());
   await transactions.run(async () => {
     onCommit(() => transactions.afterCommit(() => insert("orders", 1)));
     onCommit(() => refusal.resolve(insert("orders", 2).catch(String)));
   });
   assert.match(await refusal.promise, /has ended.*afterCommit/);
   await assertItems([1], []);
+});
+
+test("a before-commit hook's write to an earlier database joins the run, and `strict` refuses one to a later database", async (t) => {
+  const { orms, insert, subscribers } = LIBRARIES["typeorm-transactional"];
+  const strict = open(orms, { strict: true });
+  let id = 1;
+  t.after(() => NAMES.forEach((name) => subscribers[name].splice(0)));
+  subscribers.stock.push({ beforeTransactionCommit: () => insert("orders", id++) });
+  await strict.run(() => insert("stock", 1));
+  const refused = (tx) => insert("stock", 2).then(() => strict.outcome(`${tx.id}.stock`));
+  await assert.rejects(strict.run(refused), /has aborted it/);
+  await assertItems([1]);
+
+  subscribers.orders.push({ beforeTransactionCommit: () => insert("stock", 3) });
+  await assert.rejects(
+    strict.run(async () => {}),
+    /bypassed the handle of stock/,
+  );
+  await assertItems([1]);
 });
 
 test("with Sequelize's CLS, queries join the run, leave it in `outside`, and are refused after a cancellation", async (t) => {

@@ -130,6 +130,42 @@ describe("MikroORM", () => {
     });
   }
 
+  inRequest("an entity that a before-commit hook creates in an earlier database commits with the run", async () => {
+    await open(mikro, { strict: true }).run(async (tx) => {
+      subscribe(tx.stock, { beforeTransactionCommit: () => create("orders", 3) });
+      create("stock", 4);
+    });
+    assert.deepEqual(
+      [await counts("orders"), await counts("stock")],
+      [
+        [5, 5, 3],
+        [5, 5, 4],
+      ],
+    );
+  });
+
+  inRequest("an entity that a before-commit hook creates in a later database fails the run", async () => {
+    const work = async (tx) => {
+      subscribe(tx.orders, { beforeTransactionCommit: () => tx.stock.create(Shelf, { id: 3, n: 3 }) });
+      create("orders", 4);
+    };
+    await assert.rejects(open(mikro).run(work), /changed entities after .* in stock: .*afterCommit/);
+    for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5]);
+  });
+
+  inRequest(
+    "a before-commit hook may leave an entity of its own database unsaved, as in an ordinary transaction",
+    async () => {
+      await open(mikro).run(async (tx) => {
+        for (const name of NAMES) {
+          const shelf = create(name, 3);
+          subscribe(tx[name], { beforeTransactionCommit: () => shelf.n++ });
+        }
+      });
+      for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5, 3]);
+    },
+  );
+
   inRequest("the final flushes follow the order of the participants, and hooks cannot keep them going", async () => {
     const order = [];
     const work = async (tx) => {

@@ -370,3 +370,20 @@ test("instances can migrate at once, statement by statement and outside a transa
     await Promise.all(range(20).map(migrate));
   }
 });
+
+test("a run commits although a tracer copies each query to add a comment, as OpenTelemetry's sqlcommenter does", async (t) => {
+  const { query } = pg.Client.prototype;
+  const commented = (text) => `${text} /*traceparent='00-1-2-01'*/`;
+  t.mock.method(pg.Client.prototype, "query", function (given, ...rest) {
+    return query.call(
+      this,
+      typeof given === "string" ? commented(given) : { ...given, text: commented(given.text) },
+      ...rest,
+    );
+  });
+  const pools = [new pg.Pool({ connectionString: ORDERS_URL }), mysql.createPool(STOCK_URL)];
+  t.after(() => Promise.all(pools.map((pool) => pool.end())));
+  const orms = { orders: fromPg(pools[0]), stock: fromMysql2(pools[1]) };
+  for (const [id, last] of NAMES.entries()) await open(orms, { last }).run((tx) => both(tx, id));
+  await assertItems([0, 1]);
+});

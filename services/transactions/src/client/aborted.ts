@@ -11,7 +11,8 @@ import { TimeLimit } from "../time.ts";
 const OUTCOME = "nothing was committed";
 const AGAIN = "run it again";
 const LONGER = `${AGAIN}, or raise timeoutMs`;
-export const HOOK_ADVICE = "an ORM's transaction hook must use only its own database: move other work to afterCommit";
+export const HOOK_ADVICE =
+  "an ORM's transaction hook can use only its own database, and before its commit those listed earlier: move other work to afterCommit";
 /**
  * Matches the errors that PostgreSQL and MariaDB raise when an existing row prevents the commit decision from being
  * stored.

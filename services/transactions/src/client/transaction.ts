@@ -15,7 +15,8 @@ import type { Link } from "../participants/link.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
-import { ended } from "./aborted.ts";
+import { type Deferred, deferred } from "../tasks.ts";
+import { ended, HOOK_ADVICE } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
 import type { Deadlocks } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
@@ -113,6 +114,7 @@ export interface AttemptOptions extends Naming {
 const YIELD_MS = 1000;
 /** How often each ORM may be flushed before we assume that their hooks will never stop making changes. */
 const MAX_FLUSHES = 10;
+const LATE_CHANGE = "nothing was committed: a hook has changed entities after the end of their transaction in";
 const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 
 /** @internal */
@@ -128,13 +130,10 @@ export class Transaction<T = unknown> {
   readonly enlistments: Enlistment[] = [];
   /** The transaction's branches by participant name. */
   readonly branches: Map<string, Promise<Branch>> = new Map();
-  /** Resolves when the application's function has returned, which lets the ORMs commit. */
-  readonly worked: Deferred = deferred();
   /** Resolves when all databases have committed, which answers the ORMs' `COMMIT`. */
   readonly decided: Deferred = deferred();
   /** Whether no attempt may follow this one, because it has called a function that must not be repeated. */
   isLast = false;
-  hasReturned = false;
   /** Whether all further work is refused. */
   isClosed = false;
   hasAborted = false;
@@ -149,8 +148,8 @@ export class Transaction<T = unknown> {
   /** The participant at which a statement has waited for a lock until our own limit. */
   timedOutAt: string | undefined;
   private readonly options: AttemptOptions;
+  private hasReturned = false;
   private hasThrown = false;
-  private onAllVotes: (() => void) | undefined;
 
   constructor(job: Job<T>, options: AttemptOptions) {
     this.options = options;
@@ -222,10 +221,6 @@ export class Transaction<T = unknown> {
     return branch;
   }
 
-  onVote(): void {
-    if (this.enlistments.every(({ state }) => state === "voted")) this.onAllVotes?.();
-  }
-
   /** Handles an error that the application's function, or an ORM's transaction function, has thrown. */
   onThrown(thrown: unknown): void {
     // After the commit, the error can only come from one of the ORM's hooks.
@@ -260,7 +255,7 @@ export class Transaction<T = unknown> {
     this.hasAborted = true;
     this.endWork();
     for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.patienceMs = YIELD_MS;
-    this.worked.reject(error);
+    for (const { worked } of this.enlistments) worked.reject(error);
   }
 
   /**
@@ -308,12 +303,10 @@ export class Transaction<T = unknown> {
     try {
       this.isLast = !this.job.mayRepeat;
       const value = await this.job.work(handles);
-      await this.flush(handles);
+      await this.flush(handles, this.job.orms);
       this.hasReturned = true;
-      this.onAllVotes = () => resolve(value);
-      this.worked.resolve();
-      // A run without databases has no votes to wait for.
-      this.onVote();
+      await this.collectVotes(handles);
+      resolve(value);
     } catch (error) {
       this.hasThrown = true;
       this.onThrown(error);
@@ -321,11 +314,35 @@ export class Transaction<T = unknown> {
   }
 
   /**
+   * Lets the ORMs' transaction functions return, innermost first, and waits for the `COMMIT` of each. So a before-commit hook
+   * finds the outer transactions still open, as it would if they were ordinary ones.
+   */
+  private async collectVotes(handles: DistributedTransaction): Promise<void> {
+    const { orms } = this.job;
+    const count = () => orms.map(({ name, adapter }) => adapter.unsaved?.(Reflect.get(handles, name)) ?? 0);
+    let before = orms.length > 1 && orms.some(({ adapter }) => adapter.unsaved) ? count() : undefined;
+    for (let index = orms.length - 1; index >= 0; index--) {
+      await this.enlistments[index]!.endFunction();
+      if (before === undefined) continue;
+      // The hooks that have just run may have changed another ORM's entities in memory. An outer ORM can still save them.
+      let now = count();
+      const known = before.with(index, now[index]!);
+      if (now.some((changes, each) => each < index && changes > known[each]!)) {
+        await this.flush(handles, orms.slice(0, index));
+        now = count();
+      }
+      const late = orms.find((_, each) => each >= index && now[each]! > known[each]!);
+      if (late !== undefined) throw new QuorateError("aborted", `${LATE_CHANGE} ${late.name}: ${HOOK_ADVICE}`);
+      before = now;
+    }
+  }
+
+  /**
    * Flushes the ORMs one after the other, as the last step of the application's function. The hooks of a flush may change
    * another ORM's entities, so the others are due again, unless it was a repeated flush that found nothing to write.
    */
-  private async flush(handles: DistributedTransaction): Promise<void> {
-    const all = this.job.orms.filter(({ adapter }) => adapter.flush);
+  private async flush(handles: DistributedTransaction, orms: Job<T>["orms"]): Promise<void> {
+    const all = orms.filter(({ adapter }) => adapter.flush);
     const due = new Set(all);
     let count = 0;
     for (const orm of due) {
@@ -356,16 +373,6 @@ export class Transaction<T = unknown> {
     call.catch((error: unknown) => this.noteFailure(name, error, 0));
     return call;
   }
-}
-
-type Deferred = Readonly<{ promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void }>;
-
-/** Returns a promise with the functions that settle it. Its rejection need not be handled. */
-function deferred(): Deferred {
-  let [resolve, reject]: [Deferred["resolve"]?, Deferred["reject"]?] = [];
-  const promise = new Promise<void>((...functions) => ([resolve, reject] = functions));
-  promise.catch(() => {});
-  return { promise, resolve: resolve!, reject: reject! };
 }
 
 /** @param deadlineMs - Milliseconds since 1970. */

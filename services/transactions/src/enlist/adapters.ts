@@ -56,6 +56,11 @@ interface MikroManager {
   flush(): Promise<void>;
   fork(): MikroManager;
   isInTransaction(): boolean;
+  getUnitOfWork(useContext: false): {
+    computeChangeSets(): void;
+    getChangeSets(): unknown[];
+    getCollectionUpdates(): unknown[];
+  };
   getEventManager(): { registerSubscriber(subscriber: object): void };
   transactional(work: never, options?: object): Promise<unknown>;
   getConnection(type: "write"): { getNativeClient(): Promise<unknown> };
@@ -219,6 +224,12 @@ export function fromMikroOrm<Manager extends MikroManager>(
       fork.getEventManager().registerSubscriber({ afterFlush });
       await fork.flush();
       return changes > 0;
+    },
+    unsaved(handle) {
+      const fork: Manager = Object(handle);
+      const uow = fork.getUnitOfWork(false);
+      uow.computeChangeSets();
+      return uow.getChangeSets().length + uow.getCollectionUpdates().length;
     },
     optionsForRetry(options) {
       if (member(options, "clear") === false) throw new TypeError("retry cannot be combined with clear: false");

@@ -14,6 +14,7 @@ import type { Waits } from "../client/waits.ts";
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { type Callback, Link } from "../participants/link.ts";
 import { type BranchLimits, ParticipantError } from "../participants/participant.ts";
+import { type Deferred, deferred } from "../tasks.ts";
 import { Lease, type LeaseHolder, type Route } from "./lease.ts";
 import type { Adapter } from "./orm.ts";
 import { type Lender, scopes } from "./pools.ts";
@@ -28,16 +29,14 @@ const ENDED_EARLY =
   "the application has ended the transaction: return from the function to commit, or throw to roll back";
 
 /** What an enlistment uses of the class `Transaction`, which describes these members. */
-interface Attempt extends Readonly<Record<"isClosed" | "hasReturned" | "hasAborted" | "isOver", boolean>> {
+interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver", boolean>> {
   readonly job: { readonly isStrict: boolean; readonly mayRepeat: boolean };
   readonly enlistments: readonly Enlistment[];
   readonly limits: BranchLimits;
   readonly waits: Waits;
-  readonly worked: { readonly promise: Promise<void> };
   readonly decided: { readonly promise: Promise<void> };
   addBranch(database: Database, link: Link): DatabaseBranch;
   noteFailure(name: string, error: unknown, waitedMs: number): void;
-  onVote(): void;
   onThrown(error: unknown): void;
   interrupt(reason: unknown): void;
 }
@@ -49,6 +48,8 @@ export class Enlistment implements LeaseHolder {
   branch: DatabaseBranch | undefined;
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
+  /** Resolves when the ORM's transaction function may return, which lets the ORM commit. */
+  readonly worked: Deferred = deferred();
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
   /** Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead. */
   isBeginning = false;
@@ -61,6 +62,7 @@ export class Enlistment implements LeaseHolder {
   private isAnswered = false;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
+  private onVote: (() => void) | undefined;
 
   constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
     this.name = database.name;
@@ -73,6 +75,17 @@ export class Enlistment implements LeaseHolder {
   /** Opens the ORM's transaction, and calls `onOpen` within it. It stays open until the application's function has ended. */
   open(options: unknown, onOpen: (handle: unknown) => void): void {
     this.ended = scopes.run({ tx: this.tx, enlistment: this }, () => this.transact(options, onOpen));
+  }
+
+  /** Lets the ORM's transaction function return. Resolves at its vote, and never if the attempt fails before that. */
+  endFunction(): Promise<void> {
+    this.worked.resolve();
+    return new Promise((resolve) => (this.onVote = resolve));
+  }
+
+  /** Whether the ORM is running its before-commit hooks. */
+  get isEnding(): boolean {
+    return this.onVote !== undefined && this.state === "active";
   }
 
   /** Whether a connection that this pool lends now may become the branch's. */
@@ -125,7 +138,7 @@ export class Enlistment implements LeaseHolder {
     if (lease === this.leased && !this.branch?.isReusable) lease.link.destroy();
   }
 
-  /** Is called when the application's function uses the pool and not its handle. Returns an error if it must not. */
+  /** Is called when the application's function or a before-commit hook uses the pool and not its handle. Returns an error if it must not. */
   onBypass(): Error | undefined {
     const { tx } = this;
     // The function goes on after a timeout, when its library has forgotten the transaction. Its writes would commit alone.
@@ -141,7 +154,7 @@ export class Enlistment implements LeaseHolder {
       if (tx.isClosed) throw ended();
       if (this.state !== "active") throw this.failWith(NO_BEGIN);
       onOpen(handle);
-      await tx.worked.promise;
+      await this.worked.promise;
       if (adapter.votesEarly) await this.vote();
     };
     try {
@@ -185,10 +198,10 @@ export class Enlistment implements LeaseHolder {
     const { tx } = this;
     if (this.state === "voted") return tx.decided.promise;
     const isLost = this.leased?.isReleased === true;
-    if (this.state !== "active" || isLost || !tx.hasReturned) throw this.failWith(ENDED_EARLY);
+    if (!this.isEnding || isLost) throw this.failWith(ENDED_EARLY);
     if (this.queries > 0) throw this.failWith("the function has returned before its query has ended: await each query");
     this.state = "voted";
-    tx.onVote();
+    this.onVote!();
     return tx.decided.promise;
   }
 

@@ -13,6 +13,8 @@ export interface Adapter<Handle, Options> {
   readonly open: Open<Handle, Options>;
   /** Writes the changes that the ORM has kept in memory, and resolves to whether there were any. */
   readonly flush?: (handle: unknown) => Promise<boolean>;
+  /** Counts the changes that the ORM has in memory, without calling its hooks. */
+  readonly unsaved?: (handle: unknown) => number;
   /** Adds the options that keep an attempt from inheriting the entities of an earlier one. */
   readonly optionsForRetry?: (options: unknown) => object;
   /** Whether queries find their transaction through the async context, and use the pool if there is none. */

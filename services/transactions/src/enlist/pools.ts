@@ -16,6 +16,7 @@ interface Scope {
   readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
   readonly enlistment?: {
+    readonly isEnding: boolean;
     isWaitingFor(pool: Lender): boolean;
     lease(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
   };
@@ -111,7 +112,7 @@ function wrapTaking(
       else if (callback === undefined && take !== "connect") resolve(call(...args));
       else call(...args, (error: unknown, real: EventEmitter) => (error ? reject(error) : resolve(guarded(real))));
     });
-    const leased = enlistment?.lease(taken, release) ?? taken;
+    const leased = refusal === undefined ? enlistment!.lease(taken, release) : taken;
     if (callback === undefined) return leased;
     // oxlint-disable-next-line promise/no-callback-in-promise -- The caller uses the driver's callbacks.
     return void leased.then((connection) => callback(null, connection, Object(connection).release), callback);
@@ -126,8 +127,8 @@ function guarded(real: EventEmitter): EventEmitter {
 
 function ignore(): void {}
 
-/** Returns the error for a query of the application's function that must not go past its handle to the pool. */
+/** Returns the error for a query of the function or of a before-commit hook that must not go past its handle. */
 function refusalOf(scope: Scope | undefined, pool: Lender): Error | undefined {
-  if (scope === undefined || scope.enlistment !== undefined) return undefined;
+  if (scope === undefined || scope.enlistment?.isEnding === false) return undefined;
   return scope.tx.enlistments.find(({ lender }) => lender === pool)?.onBypass();
 }

@@ -3,7 +3,7 @@
 import type { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 
-import { PostgresRequest } from "./postgres-request.ts";
+import { postgresRequest } from "./postgres-request.ts";
 
 export type Callback = (error: unknown, result?: unknown, fields?: unknown) => void;
 
@@ -101,7 +101,7 @@ export class Link {
   async rows(sql: string): Promise<readonly (readonly string[])[]> {
     // The casts are safe because these are the shapes of the drivers' results.
     if (this.driver !== "pg") return (await this.send({ sql, ...AS_TEXT })) as string[][];
-    if (!this.real.pipeline) return (await this.send(new PostgresRequest(sql))) as string[][];
+    if (!this.real.pipeline) return (await this.send(postgresRequest(sql))) as string[][];
     // In its pipeline mode, `pg` accepts only its own class of query.
     const results = [await this.send(sql)].flat() as { rows: Record<string, string>[] }[];
     return results.flatMap(({ rows }) => rows.map((row) => Object.values(row)));

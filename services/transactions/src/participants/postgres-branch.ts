@@ -10,7 +10,7 @@ import { codeOf, destroyAfter, ParticipantError, QUERY_MS } from "./participant.
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { endingIn } from "./postgres-endings.ts";
 import { AS_LOGIN, BLOCKED, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
-import { PostgresRequest } from "./postgres-request.ts";
+import { postgresRequest } from "./postgres-request.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /** SQL that asks whether the branch has written. A row lock counts as a write. */
@@ -164,7 +164,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const end = [...(isPooled ? ["COMMIT"] : []), endOf(outcome, branchId(tx, participant))];
     const all = this.role === "none" ? end : ["RESET ROLE", ...end, `SET role = ${pg.escapeLiteral(this.role)}`];
     // A pooler gets all of this in one request, so that it does not take the connection away in between.
-    for (const request of isPooled ? [new PostgresRequest(all)] : all) await link.send(request);
+    for (const request of isPooled ? [postgresRequest(all)] : all) await link.send(request);
   }
 
   protected cancel(): Promise<void> {

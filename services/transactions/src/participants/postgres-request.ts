@@ -3,48 +3,57 @@ import type pg from "pg";
 /**
  * Several statements of ours in one request to PostgreSQL. Its result is their rows as text. A query of the driver would build
  * a result object for each statement, which costs more than the server needs to run most of them.
+ *
+ * The methods are the object's own properties, because a tracer may copy it with `...` to add a comment to its text.
  */
-export class PostgresRequest {
+class PostgresRequest {
   /** The driver sets this member. */
   callback: ((error: unknown, rows?: unknown) => void) | undefined;
   /** Tracers read the statements from this member. */
   readonly text: string;
-  private readonly sql: string | readonly string[];
-  private readonly rows: unknown[] = [];
+  readonly statements: readonly string[] | undefined;
+  readonly rows: unknown[] = [];
+  readonly submit = submit;
+  readonly handleRowDescription = ignore;
+  readonly handleCommandComplete = ignore;
+  readonly handleEmptyQuery = ignore;
+  readonly handleDataRow = handleDataRow;
+  readonly handleError = handleError;
+  readonly handleReadyForQuery = handleReadyForQuery;
 
-  /** @param sql - A list is sent in the extended protocol. Unlike one text, it may include `COMMIT PREPARED`. */
   constructor(sql: string | readonly string[]) {
-    this.sql = sql;
+    this.statements = typeof sql === "string" ? undefined : sql;
     this.text = typeof sql === "string" ? sql : sql.join("; ");
   }
-
-  submit(connection: pg.Connection): void {
-    if (typeof this.sql === "string") return connection.query(this.sql);
-    connection.stream.cork();
-    for (const text of this.sql) {
-      connection.parse({ name: "", text, types: [] }, true);
-      connection.bind({}, true);
-      connection.execute({}, true);
-    }
-    connection.sync();
-    connection.stream.uncork();
-  }
-
-  handleRowDescription(): void {}
-
-  handleDataRow({ fields }: { readonly fields: unknown }): void {
-    this.rows.push(fields);
-  }
-
-  handleCommandComplete(): void {}
-
-  handleEmptyQuery(): void {}
-
-  handleError(error: Error): void {
-    this.callback?.(error);
-  }
-
-  handleReadyForQuery(): void {
-    this.callback?.(null, this.rows);
-  }
 }
+
+/** @param sql - A list is sent in the extended protocol. Unlike one text, it may include `COMMIT PREPARED`. */
+export function postgresRequest(sql: string | readonly string[]): object {
+  return new PostgresRequest(sql);
+}
+
+function submit(this: PostgresRequest, connection: pg.Connection): void {
+  if (this.statements === undefined) return connection.query(this.text);
+  connection.stream.cork();
+  for (const text of this.statements) {
+    connection.parse({ name: "", text, types: [] }, true);
+    connection.bind({}, true);
+    connection.execute({}, true);
+  }
+  connection.sync();
+  connection.stream.uncork();
+}
+
+function handleDataRow(this: PostgresRequest, { fields }: { readonly fields: unknown }): void {
+  this.rows.push(fields);
+}
+
+function handleError(this: PostgresRequest, error: Error): void {
+  this.callback?.(error);
+}
+
+function handleReadyForQuery(this: PostgresRequest): void {
+  this.callback?.(null, this.rows);
+}
+
+function ignore(): void {}
