@@ -193,7 +193,10 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     assert.equal(cluster.ask("a", "!one"), "none");
     cluster.ask("a", { type: "transfer", to: "a" });
     assert.equal(cluster.ask("a", "two"), "executed");
-    assert.match(cluster.at("c").fault, /command from a that this release does not know/);
+    assert.match(
+      cluster.at("c").fault,
+      /command from a that this release does not know: run the release that wrote the log, which may be newer or older$/,
+    );
     assert.deepEqual(cluster.journal("c"), []);
     assert.deepEqual([cluster.ask("c", "x"), cluster.ask("c", LOCAL_READ)], ["stopped", "stopped"]);
     cluster.restart("c", CARELESS);

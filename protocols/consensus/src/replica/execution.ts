@@ -273,7 +273,7 @@ export class Execution<R> {
       return { type: "halted", reason: laterVersionText(settings.version, this.supported) };
     }
     if (batch === undefined || this.knows(batch)) return undefined;
-    const reason = `entry ${this.applied + 1} has a command from ${batch.client} that this release does not know: upgrade this member, or run the release that wrote the log`;
+    const reason = `entry ${this.applied + 1} has a command from ${batch.client} that this release does not know: run the release that wrote the log, which may be newer or older`;
     return { type: "halted", reason };
   }
 
