@@ -109,7 +109,7 @@ test("the drivers accept the guide's isolation level, and Express serves the met
 });
 
 test("PostgreSQL accepts the setting for prepared transactions", async () => {
-  await postgres.sql(blockWith("ALTER SYSTEM", "docs/guides/transactions-databases.md"));
+  await postgres.sql(blockWith("ALTER SYSTEM", "docs/guides/transactions-deployment.md"));
   assert.equal(
     await postgres.sql("SELECT setting FROM pg_file_settings WHERE name = 'max_prepared_transactions'"),
     "100",

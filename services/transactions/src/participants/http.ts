@@ -1,5 +1,5 @@
 /**
- * An HTTP service as a participant. It implements five requests, which docs/guides/transactions-services.md describes. It must
+ * An HTTP service as a participant. It implements five requests, which docs/guides/transactions-run.md describes. It must
  * persist prepared work, and a list of its commits for a day.
  */
 

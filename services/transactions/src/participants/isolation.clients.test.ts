@@ -1,5 +1,5 @@
 /**
- * Isolation across databases, as docs/guides/transactions-isolation.md describes it. In each case a second transaction runs in the
+ * Isolation across databases, as docs/guides/transactions-run.md describes it. In each case a second transaction runs in the
  * middle of a first one, so that no serial order explains the result if both commit.
  */
 
