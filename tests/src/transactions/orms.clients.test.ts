@@ -20,6 +20,7 @@ const FILES = {
   semantics: "hooks, nested runs and timeouts work within a run",
   hooks: "an ORM's hook reaches another database through afterCommit, and its errors say so",
   connections: "a run skips the dead connections of its pools",
+  "private-members": "the drivers and ORMs still have the private members that we use",
   queues: "job queues enqueue atomically with a write to another database",
 };
 
