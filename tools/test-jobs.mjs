@@ -61,6 +61,7 @@ const ROWS = {
       "/participants/deadlocks.",
       "/participants/identity.",
       "/participants/isolation.",
+      "/participants/samples.",
       "/participants/old-markers.",
       "/client/deployment.",
       "/orm-bank.",
