@@ -189,6 +189,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
     calls: {
       keep: (documents, options) => documents.keep("a", "label", options),
       restore: (documents, options) => documents.restore("a", 1, options),
+      removeVersion: (documents, options) => documents.removeVersion("a", 1, options),
       delete: (documents, options) => documents.delete("a", options),
       replace: (documents, options) => documents.replace("a", {}, options),
       revoke: (documents, options) => documents.revoke("ada", options),

@@ -202,6 +202,18 @@ test("a removal reaches a replica that caught up in the middle of the same mutat
   assert.deepEqual(other.value, []);
 });
 
+test("a catch-up from within mutate has the edits so far, which the log of changes lacks", () => {
+  const author = new Replica(todos, "author");
+  author.mutate((items) => items.push().title.set("before"));
+  const other = Replica.decode(todos, "other", author.encode());
+  author.mutate((items) => {
+    items.push().title.set("within");
+    other.merge(author.encode(other.version));
+  });
+  other.merge(author.encode(other.version));
+  assert.deepEqual(other.value, author.value);
+});
+
 test("a truncated catch-up is rejected without an effect, and an ArrayBuffer gets advice", () => {
   const history = new History(3, [LATEST]);
   const author = history.one();
