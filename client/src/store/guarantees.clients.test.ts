@@ -1,8 +1,10 @@
 /** One test for each row of the table in docs/reference/postgres.md, on real servers. */
 
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { test, type TestContext } from "node:test";
 
+import { serversAt } from "@quorate/postgres";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -10,6 +12,8 @@ import { until } from "@quorate/testkit/wait";
 
 import { serverAt } from "../suites/servers.fixture.ts";
 import { behindProxy, fence, hold, isFree, session, withHost } from "./postgres.fixture.ts";
+import { PostgresStore } from "./postgres.ts";
+import { hexOf, type QueueRequest, textOfHex } from "./store.ts";
 import { ALL_HOLDS, underLoad } from "./workload.fixture.ts";
 
 /** A lease that outlasts every test. */
@@ -42,7 +46,7 @@ async function startPair(t: TestContext) {
   return { primary, standby, at, both: at(standby, primary), disconnect, lag, promote };
 }
 
-test("a crash of PostgreSQL loses nothing, and holders keep their locks", async (t) => {
+test("a crash of PostgreSQL loses no write, and holders keep their locks", async (t) => {
   const { server, at } = await start(t);
   const database = at(server);
   const leader = await hold(t, database.client(), "leader", LONG);
@@ -88,13 +92,75 @@ test("leased keys outlast an outage that is longer than their TTL", async (t) =>
   assert.equal(await at(server).client().get("instance"), "alive");
 });
 
-test("the promotion of a synchronous standby loses nothing, and holders keep their locks", async (t) => {
+test("the promotion of a synchronous standby loses no write, and holders keep their locks", async (t) => {
   const { primary, both, promote } = await startPair(t);
   const leader = await hold(t, both.client(), "leader", LONG);
   assert.deepEqual(await underLoad(both, () => primary.kill().then(promote)), ALL_HOLDS);
   await leader.put("still", "leading");
   assert.equal(await isFree(both.client(), "leader"), false);
 });
+
+for (const failure of ["a crash", "the promotion of a synchronous standby"]) {
+  for (const [lastStep, survivors] of [
+    ["nothing", "a long short"],
+    ["a handover", "b c long"],
+    ["a grant to a polling waiter", "b c long"],
+    ["a renewal", "a b c long"],
+    ["the release of a long lock", "a b c"],
+  ]) {
+    const result =
+      lastStep === "nothing"
+        ? "loses the last joins and releases"
+        : `loses no join or release that ${lastStep} has followed`;
+    test(`${failure} ${result}`, async (t) => {
+      const { server: primary, at } = await start(t);
+      const standby = failure === "a crash" ? undefined : await primary.addStandby();
+      atEnd(t, () => standby?.remove());
+      const store = new PostgresStore(serversAt(at(primary, standby ?? primary).address), 20_000, true);
+      atEnd(t, () => store.close());
+      const ids = { a: randomUUID(), b: randomUUID(), c: randomUUID(), long: randomUUID(), short: randomUUID() };
+      const sync = (queues: readonly QueueRequest[], renew: readonly string[] = []) =>
+        store.call("sync", { queues, renew, sweeps: false, isWatching: false }, {});
+      const ask = async (name: string, request: Partial<QueueRequest>) =>
+        (await sync([{ name, leave: [], cancel: [], join: [], waiter: undefined, ...request }])).queues[name]!;
+      const mode = { permits: 1, isShared: false, ifFree: false, delayMs: 0 };
+      const join = (name: string, who: keyof typeof ids) =>
+        ask(name, {
+          join: [{ ...mode, id: ids[who], value: hexOf(who), ttlMs: who === "long" ? LONG.ttlMs : 60_000 }],
+        });
+      await Promise.all([join("01", "a"), join("02", "long"), join("03", "short")]);
+      // These processes would write the log by themselves after a moment.
+      const writers =
+        "SELECT array_agg(pid) FROM pg_stat_activity WHERE backend_type IN ('walwriter', 'background writer')";
+      // The cast is safe, because `pg` reads an array of integers as numbers.
+      for (const pid of (await primary.sql(writers)) as number[]) process.kill(pid, "SIGSTOP");
+      const [waiter] = (await join("01", "b")).tokens;
+      await join("01", "c");
+      await ask("03", { leave: [ids.short] });
+      if (lastStep === "a handover") await ask("01", { leave: [ids.a] });
+      if (lastStep === "a grant to a polling waiter") {
+        // The waiter's own request then changes nothing, as when somebody else has removed an expired holder.
+        await primary.sql(
+          `SET synchronous_commit = off; DELETE FROM quorate_client.leases WHERE id = '${ids.a}'`,
+          "app",
+        );
+        assert.deepEqual((await ask("01", { waiter: waiter! })).holders, [ids.b]);
+      }
+      if (lastStep === "a renewal") await sync([], [ids.a]);
+      if (lastStep === "the release of a long lock") await ask("02", { leave: [ids.long] });
+      await primary.kill();
+      await (standby?.sql("SELECT pg_promote()") ?? primary.start());
+      const entries = await store.call("locks", { from: "01", to: "04" }, {});
+      assert.equal(
+        entries
+          .map(({ value }) => textOfHex(value))
+          .toSorted()
+          .join(" "),
+        survivors,
+      );
+    });
+  }
+}
 
 test("the promotion of a lagging standby loses writes, but locks stay exclusive and tokens rise", async (t) => {
   const { primary, both, lag, promote } = await startPair(t);

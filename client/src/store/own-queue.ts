@@ -103,11 +103,14 @@ export class OwnQueue {
       const place = onAnswer(answer.tokens[index]!, askedAt);
       if (place !== undefined) this.waiting.set(place.id, place);
     }
-    for (const id of answer.holders) {
-      this.waiting.get(id)?.grant();
-      this.waiting.delete(id);
-    }
+    for (const id of answer.holders) this.grant(id);
     if (this.waiting.size > 0) this.dueAt = Math.min(this.dueAt, performance.now() + this.pauseMs(answer, hasHints));
+  }
+
+  /** Lets an entry hold the lock. Returns false if it is not among the waiting ones, for example because its join is still unanswered. */
+  grant(id: string): boolean {
+    this.waiting.get(id)?.grant();
+    return this.waiting.delete(id);
   }
 
   /** Notes what has to be removed after a failed request. The caller must then call {@link failJoins}. */

@@ -226,13 +226,15 @@ const LOCKS = [
   ),
   define(
     `Removes and adds entries of one queue, and finds its holders. The advisory lock makes tokens commit in their order, so that no entry
-    ever appears before a holder. An entry that a transaction has pinned is never waited for. It stays in the queue until a later call.`,
+    ever appears before a holder. An entry that a transaction has pinned is never waited for. It stays in the queue until a later call.
+    The answer's "flush" says whether the commit must be durable, which sync() explains.`,
     "queue(request jsonb, failed_over timestamptz) RETURNS json",
     `DECLARE
       wanted bytea := decode(request->>'name', 'hex'); waiter bigint := request->>'waiter';
       -- Taking a list out of the request copies it, so that must not happen inside the loops.
       cancels jsonb := request->'cancel'; leaves jsonb := request->'leave'; joins jsonb := request->'join';
-      item jsonb; entry record; entry_id uuid; new_ttl interval; new_token bigint; was_valid boolean;
+      item jsonb; entry record; entry_id uuid; new_ttl interval; new_token bigint; was_valid boolean; lasts interval;
+      flush boolean := cancels <> '[]';
       left_ids uuid[] := '{}'; new_tokens bigint[] := '{}'; holders uuid[] := '{}'; ahead int := 0; due timestamptz;
       -- passed counts the entries before the current one, and rivals those of them for which it has to wait.
       removed int := 0; passed int := 0; passed_exclusive int := 0; rivals int; most_permits bigint;
@@ -246,10 +248,11 @@ const LOCKS = [
       END LOOP;
       FOR i IN 0 .. jsonb_array_length(leaves) - 1 LOOP
         entry_id := leaves->>i;
-        SELECT ttl > '0' INTO was_valid FROM leases WHERE id = entry_id FOR UPDATE SKIP LOCKED;
-        IF FOUND THEN
-          DELETE FROM leases WHERE id = entry_id;
-        ELSE
+        DELETE FROM leases WHERE id = (SELECT id FROM leases WHERE id = entry_id FOR UPDATE SKIP LOCKED)
+          RETURNING ttl > '0', ttl + delay INTO was_valid, lasts;
+        -- If a crash undoes a release, the entry stays until it expires. That must not take long.
+        flush := flush OR NOT FOUND OR lasts > '1 minute';
+        IF NOT FOUND THEN
           -- The entry is pinned or gone. Let it expire now, so that it is deleted once it is no longer pinned.
           UPDATE leases SET ttl = '0', expires = now(), delay = '0' FROM leases AS former
             WHERE leases.id = entry_id AND former.id = entry_id RETURNING former.ttl > '0' INTO was_valid;
@@ -285,7 +288,8 @@ const LOCKS = [
         rivals := CASE WHEN entry.is_shared THEN passed_exclusive ELSE passed END;
         IF rivals >= entry.permits THEN
           -- The first waiter behind a pinned entry has to poll, because nobody announces the end of that transaction.
-          IF removed > 0 AND most_permits IS NULL AND due <= clock_timestamp() THEN PERFORM pg_notify('${SCHEMA}', entry.id::text); END IF;
+          -- This hint does not name it, because any role can listen, and could then forge the notification that grants it the lock.
+          IF removed > 0 AND most_permits IS NULL AND due <= clock_timestamp() THEN PERFORM pg_notify('${SCHEMA}', '${BROKEN_HINT}'); END IF;
           IF most_permits IS NULL THEN
             SELECT coalesce(max(permits), 1) INTO most_permits FROM leases WHERE name = wanted AND permits > 1;
           END IF;
@@ -297,14 +301,23 @@ const LOCKS = [
           -- The former primary may have granted this lock to a holder of which this server has never heard.
           due := least(due, failed_over + entry.ttl + entry.delay);
         ELSIF entry.ttl > '0' AND entry.expires > clock_timestamp() THEN
-          IF entry.token >= waiter THEN holders := holders || entry.id; END IF;
-          -- Notify the entries that hold the lock only because of this call. The caller learns of its own from the answer.
-          IF rivals + removed >= entry.permits AND entry.token IS DISTINCT FROM waiter THEN PERFORM pg_notify('${SCHEMA}', entry.id::text); END IF;
+          IF entry.token >= waiter THEN
+            -- PostgreSQL flushes only for a transaction that has written something. Locking a row counts, and blocks no renewal.
+            IF holders = '{}' AND array_position(new_tokens, entry.token) IS NULL THEN PERFORM FROM leases WHERE id = entry.id FOR KEY SHARE; END IF;
+            holders := holders || entry.id;
+            flush := true;
+          END IF;
+          -- Notify the entries that hold the lock only because of this call. That is their grant, and it is sent only after the commit.
+          -- The caller learns of its own from the answer.
+          IF rivals + removed >= entry.permits AND entry.token IS DISTINCT FROM waiter THEN
+            PERFORM pg_notify('${SCHEMA}', entry.id::text);
+            flush := true;
+          END IF;
         END IF;
         passed := passed + 1;
         IF NOT entry.is_shared THEN passed_exclusive := passed_exclusive + 1; END IF;
       END LOOP;
-      RETURN json_build_object('left', left_ids, 'tokens', new_tokens, 'holders', holders, 'ahead', ahead,
+      RETURN json_build_object('left', left_ids, 'tokens', new_tokens, 'holders', holders, 'ahead', ahead, 'flush', flush,
         'dueMs', 1000 * date_part('epoch', due - clock_timestamp()));
     END`,
   ),
@@ -317,17 +330,27 @@ const LOCKS = [
     END`,
   ),
   define(
-    "Serves all locks and leases of one client. It takes the advisory locks in a fixed order, so that two clients cannot deadlock.",
+    `Serves all locks and leases of one client. It takes the advisory locks in a fixed order, so that two clients cannot deadlock.
+    The commit waits for the disk and the standby only if a client will rely on it, above all after a grant or a renewal. The log is
+    written in order, so a grant makes all earlier joins and releases durable. A crash can lose only those that no grant has followed.`,
     "sync(request jsonb, failed_over timestamptz) RETURNS json",
-    `DECLARE answers json; lost uuid[]; key_news json;
+    `DECLARE queues jsonb := request->'queues'; answer json; answers text[] := '{}'; lost uuid[]; key_news json; flush boolean := false; ignored text;
     BEGIN
-      SELECT json_object_agg(item->>'name', queue(item, failed_over)) INTO answers
-        FROM (SELECT item FROM jsonb_array_elements(request->'queues') AS item ORDER BY latch(item->>'name')) AS sorted;
+      IF jsonb_array_length(queues) > 1 THEN
+        SELECT jsonb_agg(item ORDER BY latch(item->>'name')) INTO queues FROM jsonb_array_elements(queues) AS item;
+      END IF;
+      FOR i IN 0 .. jsonb_array_length(queues) - 1 LOOP
+        answer := queue(queues->i, failed_over);
+        flush := flush OR (answer->>'flush')::boolean;
+        answers := array_append(answers, (queues->i->'name')::text || ':' || answer);
+      END LOOP;
       IF request->'renew' <> '[]' THEN
         WITH asked AS (SELECT jsonb_array_elements_text(request->'renew')::uuid AS id), done AS (
           UPDATE leases SET expires = clock_timestamp() + ttl
           WHERE id = ANY (ARRAY(TABLE asked)) AND ttl > '0' AND expires > clock_timestamp() RETURNING id)
         SELECT array_agg(id) INTO lost FROM (TABLE asked EXCEPT TABLE done) AS missing;
+      ELSIF NOT flush THEN
+        ignored := set_config('synchronous_commit', 'off', true);
       END IF;
       IF (request->>'sweeps')::boolean THEN
         PERFORM reap(id) FROM leases WHERE name IS NOT NULL AND expires + delay < now() - interval '1 minute' LIMIT 10000;
@@ -336,7 +359,7 @@ const LOCKS = [
         SELECT json_build_object('revision', (SELECT revision FROM head), 'dueMs', 1000 * date_part('epoch', min(expires) - clock_timestamp()))
           INTO key_news FROM leases WHERE name IS NULL;
       END IF;
-      RETURN json_build_object('queues', coalesce(answers, '{}'), 'lost', coalesce(lost, '{}'), 'keys', key_news);
+      RETURN json_build_object('queues', ('{' || array_to_string(answers, ',') || '}')::json, 'lost', coalesce(lost, '{}'), 'keys', key_news);
     END`,
   ),
   define(

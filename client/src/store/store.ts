@@ -123,7 +123,7 @@ export type RequestOf<Name extends Operation> = Parameters<Operations[Name]>[0];
 export type AnswerOf<Name extends Operation> = ReturnType<Operations[Name]>;
 export type StoreOptions = Omit<QueryOptions, "effect">;
 
-/** The hints that keys have changed, and that a lock was broken. Any other hint is the id of an entry whose turn may have come. */
+/** The hints that keys have changed, and that a lock was broken or waits for a fenced transaction. Any other hint is the id of an entry that now holds its lock. */
 export const KEYS_HINT = "keys";
 export const BROKEN_HINT = "broken";
 

@@ -3,7 +3,7 @@
  *
  * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so concurrent
  * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
- * renews all leases and asks about all waiting entries. Hints only bring a request forward, so a lost hint costs time and nothing else.
+ * renews all leases and asks about all waiting entries. A hint only tells sooner what the next request would, so a lost hint costs time and nothing else.
  *
  * A request that is too large for its timeout would fail again and again. So each has a limited size, and the rest follows in the next.
  */
@@ -197,7 +197,7 @@ export class Sync {
     if (hint === undefined || hint === BROKEN_HINT) this.due.heartbeat = 0;
     else {
       const queue = this.queues.get(this.names.get(hint) ?? "");
-      if (queue === undefined) return;
+      if (queue === undefined || queue.grant(hint)) return;
       queue.dueAt = 0;
     }
     this.wake();
