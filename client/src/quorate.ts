@@ -550,7 +550,8 @@ export class Quorate {
    * of a job begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the connection.
    *
    * With `timeoutMs`, running work may finish: its signal aborts only when a fifth of that time is left, or three seconds if that is
-   * less. Without `timeoutMs`, all signals abort at once, and the client waits for at most its own `timeoutMs`.
+   * less. Without `timeoutMs`, all signals abort at once, and the client waits for at most its own `timeoutMs`. Such a call also
+   * aborts the work that an earlier call is letting finish.
    *
    * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires after its
    * `ttlMs`, and its call rejects as `lost`.
@@ -562,20 +563,21 @@ export class Quorate {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, this.timeoutMs);
+    const drainMs =
+      options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.mostMs);
     if (this.ended === undefined) {
-      const drainMs =
-        options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.mostMs);
       // Set the promise before aborting, because abort listeners may call `close` again.
       this.ended = Promise.resolve().then(() => this.end(timeoutMs, drainMs));
       this.closing.abort(closed());
-      if (drainMs === 0) this.stopping.abort(this.closing.signal.reason);
       this.monitor.close();
     }
+    if (drainMs === 0) this.stopping.abort(this.closing.signal.reason);
     await this.ended;
   }
 
+  /** Closes the client. If {@link close} is already letting running work finish, the end of the block only waits for that. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    return this.ended ?? this.close();
   }
 
   private get following(): Following {

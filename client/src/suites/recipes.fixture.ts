@@ -249,14 +249,24 @@ const CASES: Readonly<Record<string, Case>> = {
     const closing = q.close({ timeoutMs: 60_000 });
     await Promise.all([waiting, leading, assert.rejects(q.tryLock("drained-late", work), { code: "closed" })]);
     await other.lead("drained-leader", () => {});
-    // A second call, as at the end of an `await using` block, does not cut the work off either.
-    const again = q.close();
+    // The end of an `await using` block does not cut the work off either.
+    const again = q[Symbol.asyncDispose]();
     finish.abort();
     assert.deepEqual(await Promise.all([...calls, closing, again]), [false, false, undefined, undefined, undefined]);
     assert.deepEqual([working, (await other.list({ prefix: "finished/" })).length], [4, 3]);
     assert.equal((await other.jobs("drained-job"))[0]!.lastRun?.outcome, "succeeded");
     assert.deepEqual(await other.locks({ prefix: "drained-" }), []);
     assert.doesNotMatch(logger.lines.join(), /interrupted|stopped waiting/);
+  },
+
+  async "a second call of close, without a time, aborts the work that the first is letting finish"({ client }) {
+    const q = client();
+    await q.lock("impatient", ({ signal }) => {
+      void q.close({ timeoutMs: 60_000 });
+      assert.ok(!signal.aborted);
+      void q.close();
+      assert.ok(signal.aborted);
+    });
   },
 
   async "a run that close cuts off is logged, and the next run can tell"({ client }) {
