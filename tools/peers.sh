@@ -27,6 +27,7 @@ declare -A recipes=(
   [faketime]="from_debian_suite bookworm libfaketime" # Sets the clock of a database server.
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4 ws@8"
+  [graphile-worker]="from_npm graphile-worker@0.18.0" # For bench/.
   [grpcurl]="from_conda grpcurl"
   [guide-types]="from_npm @types/better-sqlite3@7 @types/express@5 @types/react@19" # For compiling the guides.
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
@@ -76,7 +77,7 @@ declare -A recipes=(
 
 # These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(debian-host etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
-on_request+=({mariadb,mysql,postgres}-{oldest,newest} postgres-14 verrou)
+on_request+=({mariadb,mysql,postgres}-{oldest,newest} graphile-worker postgres-14 verrou)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server iproute2 openssl procps serf

@@ -37,14 +37,16 @@ const pooler = new PgBouncer(server);
 const systems: System[] = [];
 const samples = new Samples();
 
-async function compare(who: string, load: Pick<Load, "callers" | "name">): Promise<void> {
-  for (const { run } of systems) await run({ ...load, call: "lock", ms: 5 * ms });
+/** @param isRepeated - Whether this load has run before on another disk. It then needs no warm-up, and only its rate is news. */
+async function compare(who: string, load: Pick<Load, "callers" | "name">, isRepeated = false): Promise<void> {
+  for (const { run } of isRepeated ? [] : systems) await run({ ...load, call: "lock", ms: 5 * ms });
   for (let round = 0; round < ROUNDS; round++) {
     for (const { name, run } of systems) {
       const before = cpuSecondsWithChildren(server.pid!);
       const { perSecond, clientUs, calls, longestMs } = await run({ ...load, call: "lock", ms });
       const databaseUs = (1e6 * (cpuSecondsWithChildren(server.pid!) - before)) / calls;
       samples.add(name, `locks, ${who}`, perSecond, "/s");
+      if (isRepeated) continue;
       samples.add(name, `CPU time per lock, ${who}`, clientUs + databaseUs, "µs");
       samples.addDetail(name, `client's CPU time per lock, ${who}`, clientUs, "µs");
       if (load.name === "hot") samples.add(name, `longest wait, ${who}`, longestMs, "ms");
@@ -101,6 +103,12 @@ try {
     await compare("16 callers with separate locks", { callers: 16 });
     await compare("one caller", { callers: 1 });
     await compare("16 callers of one lock", { callers: 16, name: "hot" });
+    // With these settings, PostgreSQL waits a millisecond before each flush of its log, and concurrent commits still share one.
+    await server.configure("commit_siblings", "0");
+    await server.configure("commit_delay", "1000");
+    await compare("one caller, slow disk", { callers: 1 }, true);
+    await compare("16 callers of one lock, slow disk", { callers: 16, name: "hot" }, true);
+    await server.configure("commit_delay", "0");
     for (const system of systems) system.stop();
   }
   if (only !== "locks") {

@@ -60,6 +60,12 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     peers: () => ({ verrou: `verrou ${peerVersion("verrou", "@verrou/core")}` }),
     headlines: ["locks, one caller", "locks, 16 callers with separate locks"],
   },
+  "postgres-jobs": {
+    name: "Cron jobs on PostgreSQL",
+    benchmarks: ["postgres-jobs"],
+    needs: ["debian", "graphile-worker"],
+    peers: () => ({ "Graphile Worker": `Graphile Worker ${peerVersion("graphile-worker", "graphile-worker")}` }),
+  },
   client: {
     name: "Starting a client",
     benchmarks: ["client-start"],
