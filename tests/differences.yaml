@@ -170,6 +170,10 @@ etcd:
     original: "has no `Connection`; `/metrics` is chunked, and its type may name an `escaping`"
     quorate: "`Connection: keep-alive`; `/metrics` has a `Content-Length`"
     matches: "header connection:|^GET /metrics, header (content-|transfer-)"
+  - case: length of a large answer in JSON
+    original: Debian's 3.5.30 sends it in chunks, and its 3.5.16 with a `Content-Length`
+    quorate: has a `Content-Length`
+    matches: "^JSON kv/\\w+, header (transfer-encoding: etcd has .*chunked, we have none|content-length: etcd has none)"
   - case: chunks of a large answer in JSON
     original: the newline after a large message of a stream is a chunk of its own
     quorate: the newline is in the message's chunk; a message is split into chunks if it exceeds 64 MiB, or while unread answers occupy 256 MiB

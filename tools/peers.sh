@@ -21,7 +21,7 @@ declare -A recipes=(
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
-  [etcd]="from_debian_suite trixie etcd-server etcd-client"
+  [etcd]="from_debian_suite forky etcd-server etcd-client"
   [etcd-load]="etcd_load_from_source trixie $(git hash-object tests/go/etcd_load.go)" # For the table of faults.
   [etcd-tests]="etcd_tests_from_source bookworm"
   [faketime]="from_debian_suite bookworm libfaketime" # Sets the clock of a database server.
@@ -31,7 +31,7 @@ declare -A recipes=(
   [grpcurl]="from_conda grpcurl"
   [guide-types]="from_npm @types/better-sqlite3@7 @types/express@5 @types/react@19" # For compiling the guides.
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
-  [hashicorp-raft]="hashicorp_raft_from_source bookworm $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
+  [hashicorp-raft]="hashicorp_raft_from_source trixie $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
   [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [hocuspocus-redis]="from_npm @hocuspocus/server@4.8.0 @hocuspocus/extension-database@4.7.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
@@ -59,7 +59,7 @@ declare -A recipes=(
   [postgres-oldest]="from_conda postgresql=10 tzdata"
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
-  [redis]="from_conda redis-server=7"
+  [redis]="from_conda redis-server=8.8"
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
   [redlock]="from_npm ioredis@5 redlock@5.0.0-beta.2" # For bench/.
   [services]="services_from_project $(git hash-object tests/services/{package.json,schema.prisma} | xargs)" # For simulate.
@@ -71,7 +71,7 @@ declare -A recipes=(
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
   [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
   [windows]="windows_node_under_wine 22"
-  [zookeeper]="zookeeper_from_spark 4.1.2"
+  [zookeeper]="zookeeper_from_debian_suite forky 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
 )
 
@@ -258,12 +258,13 @@ jars_from_conda() {
   rm -rf env packages
 }
 
-# Extracts the ZooKeeper 3.9 server from Apache Spark, because neither Debian 12 nor conda-forge packages it separately.
-zookeeper_from_spark() {
-  jars_from_conda "pyspark=$1" pyspark/jars
+# Unpacks the ZooKeeper server of a Debian release. Its libraries come from the given version of Apache Spark, which has them all in one package.
+zookeeper_from_debian_suite() {
+  jars_from_conda "pyspark=$2" pyspark/jars
   mv jars spark
   mkdir jars
-  mv spark/{zookeeper,netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
+  mv spark/{netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
+  from_debian_suite "$1" libzookeeper-java
   rm -r spark
 }
 

@@ -222,6 +222,12 @@ export class Ensemble extends Servers<number> {
   }
 }
 
+/** The class path of ZooKeeper 3.9. Its own jar comes last, because that jar's manifest adds the system's older libraries. */
+export function zookeeperClassPath(): string {
+  const parts = ["jars/*", "usr/share/java/zookeeper-jute.jar", "usr/share/java/zookeeper.jar"];
+  return parts.map((part) => peerFile("zookeeper", part)).join(":");
+}
+
 /** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
 export function zookeeperCommand(
   apache: EnsembleOptions["apache"],
@@ -232,7 +238,7 @@ export function zookeeperCommand(
   const jars = {
     "3.4": () => [peerFile("zookeeper-3.4", "usr/share/java/zookeeper.jar"), ...LOG_JARS],
     "3.8": () => [`${DEBIAN_JARS}/*`],
-    "3.9": () => [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS],
+    "3.9": () => [zookeeperClassPath(), ...ADMIN_JARS],
   }[apache]();
   return ["java", ...jvmFlags, "-cp", jars.join(":"), APACHE_MAIN];
 }

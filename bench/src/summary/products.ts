@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { etcdProgram, peerFile } from "@quorate/testkit/peers/installed";
+import { zookeeperClassPath } from "@quorate/testkit/zookeeper-ensemble";
 
 import { BASELINE } from "../samples.ts";
 
@@ -42,6 +43,10 @@ const peerVersion = (peer: string, name: string): string =>
 const libraryVersion = (name: string): string =>
   npmVersion(fileURLToPath(new URL(`../../../node_modules/${name}/package.json`, import.meta.url)));
 const etcd = () => ({ etcd: `etcd ${versionFrom(etcdProgram("etcd"), "--version")}` });
+const zookeeper = () => {
+  const main = ["-cp", zookeeperClassPath(), "org.apache.zookeeper.version.VersionInfoMain"];
+  return { ZooKeeper: `ZooKeeper ${versionFrom("java", ...main)}` };
+};
 const itself = (baseline: string) => ({ peers: () => ({ [BASELINE]: baseline }), isAgainstItself: true });
 
 /** All products, in the order of the page. Each key is the name that `--only` accepts, and names the page's table. */
@@ -88,8 +93,8 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   zookeeper: {
     name: "ZooKeeper API",
     benchmarks: ["zookeeper --quick"],
-    needs: ["debian"],
-    peers: () => ({ ZooKeeper: `ZooKeeper ${debianVersion("zookeeper")}` }),
+    needs: ["debian", "zookeeper"],
+    peers: zookeeper,
   },
   fleet: {
     name: "Fleets of clients",
@@ -97,7 +102,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     benchmarks: ["fleet --clients 2000"],
     env: { QUORATE_BENCH_TTL_MS: "25000" },
     needs: ["debian", "etcd", "zookeeper"],
-    peers: () => ({ ...etcd(), ZooKeeper: "ZooKeeper 3.9" }),
+    peers: () => ({ ...etcd(), ...zookeeper() }),
   },
   serf: {
     name: "Serf agent",
@@ -110,8 +115,8 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     name: "Raft library",
     benchmarks: ["open --quick"],
     needs: ["hashicorp-raft"],
-    // tools/peers.sh builds this peer from Debian 12's sources, which have this version.
-    peers: () => ({ "hashicorp/raft": "hashicorp/raft 1.1.2" }),
+    // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
+    peers: () => ({ "hashicorp/raft": "hashicorp/raft 1.5.0" }),
   },
   "postgres-documents": {
     name: "Documents on PostgreSQL",

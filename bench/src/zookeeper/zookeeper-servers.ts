@@ -1,7 +1,6 @@
 /** Three ZooKeeper servers, ours or Apache's, from the same zoo.cfg files. */
 
-import { existsSync } from "node:fs";
-
+import { hasPeer } from "@quorate/testkit/peers/installed";
 import { Ensemble, type EnsembleOptions } from "@quorate/testkit/zookeeper-ensemble";
 
 import { OURS } from "../samples.ts";
@@ -13,15 +12,12 @@ export interface ServerKind extends EnsembleOptions {
   readonly name: string;
 }
 
-const KINDS: readonly ServerKind[] = [{ name: OURS }, { name: "ZooKeeper", apache: "3.8" }];
+const KINDS: readonly ServerKind[] = [{ name: OURS }, { name: "ZooKeeper", apache: "3.9" }];
 
-/**
- * Returns the servers to measure: Quorate and Apache ZooKeeper, or only Quorate if Debian's `zookeeper` package is
- * missing.
- */
+/** Returns the servers to measure: Quorate and Apache ZooKeeper, or only Quorate if ZooKeeper is not installed. */
 export function serverKinds(): readonly ServerKind[] {
-  if (existsSync("/usr/share/java/zookeeper.jar")) return KINDS;
-  console.error("Debian's package zookeeper is not installed: no peer to compare with");
+  if (hasPeer("zookeeper")) return KINDS;
+  console.error('ZooKeeper is not installed: run "npm run peers" for a peer to compare with');
   return KINDS.slice(0, 1);
 }
 

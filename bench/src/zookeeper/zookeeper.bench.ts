@@ -1,6 +1,6 @@
 /**
- * Writes and reads through ZooKeeper's protocol, on three servers with every write synced: Quorate and, if Debian's
- * package is installed, Apache ZooKeeper, with the same zoo.cfg files. The systems take turns.
+ * Writes and reads through ZooKeeper's protocol, on three servers with every write synced: Quorate and, if it
+ * is installed, Apache ZooKeeper, with the same zoo.cfg files. The systems take turns.
  * Writes also go to a relay (relay.ts), which shows what the machine allows.
  *
  *     npm run bench -w bench -- zookeeper

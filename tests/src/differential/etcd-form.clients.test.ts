@@ -11,6 +11,7 @@ import { binaryOfJson } from "@quorate/grpc";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { withCluster } from "@quorate/testkit/cluster";
 import { EtcdCluster } from "@quorate/testkit/peers/etcd";
+import { within } from "@quorate/testkit/wait";
 
 import { knownMismatches } from "./differences.ts";
 import { type Form, grpcForm, httpForm } from "./etcd-form.ts";
@@ -100,7 +101,8 @@ async function compare(t: TestContext, questions: readonly Question[]): Promise<
   const mismatches = new Set<string>();
   await withCluster({ names: ["n1"], flags: ["--etcd-clients-are-operators"] }, async (cluster) => {
     for (const [label, ask] of questions) {
-      const [theirs, ours] = [await ask(original.endpoint()), await ask(cluster.etcd("n1"))];
+      const theirs = await within(`etcd answers ${label}`, ask(original.endpoint()));
+      const ours = await within(`Quorate answers ${label}`, ask(cluster.etcd("n1")));
       for (const aspect of Object.keys({ ...theirs, ...ours })) {
         if (theirs[aspect] === ours[aspect]) continue;
         mismatches.add(`${label}, ${aspect}: etcd has ${theirs[aspect] ?? "none"}, we have ${ours[aspect] ?? "none"}`);

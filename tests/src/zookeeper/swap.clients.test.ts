@@ -9,10 +9,9 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { COMMAND } from "@quorate/testkit/node-process";
-import { peerFile } from "@quorate/testkit/peers/installed";
 import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+import { Ensemble, zookeeperClassPath } from "@quorate/testkit/zookeeper-ensemble";
 
 import {
   create,
@@ -123,7 +122,7 @@ async function shell({ directory, host }: Ensemble, usesSasl: boolean, ...comman
     ...stores("ssl", directory, "client.p12", "trust.jks"),
   ].map((property) => `-Dzookeeper.${property}`);
   if (usesSasl) properties.push(`-Djava.security.auth.login.config=${directory}/jaas`);
-  const main = ["-cp", peerFile("zookeeper", "jars/*"), "org.apache.zookeeper.ZooKeeperMain"];
+  const main = ["-cp", zookeeperClassPath(), "org.apache.zookeeper.ZooKeeperMain"];
   const server = ["-server", `${host}:2281`];
   const { stdout, stderr } = await run(
     "java",
