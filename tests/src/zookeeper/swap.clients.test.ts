@@ -94,6 +94,9 @@ async function prepare(t: TestContext): Promise<Ensemble> {
       `secureClientPort=${2280 + id}`,
       `secureClientPortAddress=${host}`,
       "sslQuorum=true",
+      "ssl.quorum.hostnameVerification=false",
+      // ZooKeeper 3.9.6 has no passwords over SASL in its default FIPS mode.
+      "fips-mode=false",
       "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_AES_128_GCM_SHA256",
       // Give each server a different `snapCount`, so that they write their snapshots at different times.
       `snapCount=${4 * id}`,

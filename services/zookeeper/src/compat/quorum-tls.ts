@@ -21,12 +21,12 @@ const VERIFICATION = "ssl.quorum.hostnameVerification";
 export function readQuorumTls(settings: Settings): HostTls | undefined {
   if (!settings.isTrue("sslQuorum")) return undefined;
   const options = readTlsOptions(settings, "ssl.quorum", "sslQuorum=true", true);
-  // In FIPS mode, ZooKeeper does not check host names by default, so an existing ensemble's certificates may not
-  // contain them. Use the same default.
+  // In FIPS mode, ZooKeeper 3.9.4 does not check host names by default, so an existing ensemble's certificates may not
+  // contain them. Use the same default, and warn, because 3.9.6 does check them.
   const checksHosts = settings.isTrue(VERIFICATION, !settings.isTrue("fips-mode", true));
   if (!checksHosts && !settings.has(VERIFICATION)) {
     settings.note(
-      `as in ZooKeeper 3.9, every trusted certificate can act as any server: set ${VERIFICATION}=true to check hosts`,
+      `every trusted certificate can act as any server: set ${VERIFICATION}=true to check hosts, as ZooKeeper 3.9.6 does`,
     );
   }
   const clientAuth = settings.text("ssl.quorum.clientAuth") || "need";
