@@ -8,12 +8,14 @@ test("every public object of the packed package follows the conventions", async 
   const installed = new InstalledPackage();
   t.after(() => installed.remove());
   await installed.install();
-  // The adapter for Socket.IO needs this optional package.
-  fs.symlinkSync(
-    path.join(ROOT, "node_modules/socket.io"),
-    path.join(installed.directory, "node_modules/socket.io"),
-    "junction",
-  );
+  // The adapter for Socket.IO, and transactions, need these optional packages.
+  for (const name of ["socket.io", "pg"]) {
+    fs.symlinkSync(
+      path.join(ROOT, "node_modules", name),
+      path.join(installed.directory, "node_modules", name),
+      "junction",
+    );
+  }
   const table = fs.readFileSync(path.join(ROOT, "package/dist/entries/conventions.fixture.js"), "utf8");
   installed.write("conventions.mjs", `${table}\ntestConventions();\n`);
   await installed.succeeds("node conventions.mjs");
