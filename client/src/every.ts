@@ -84,8 +84,6 @@ export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
 };
 
 const RETRY_MS = 200;
-/** The longest pause after a client has found the lock busy, although no run is on record. */
-const BUSY_MS = 1000;
 /** If a job is due at least this often, the look at its next due time is soon enough to learn how another client's run has ended. */
 const OFTEN_MS = 60_000;
 
@@ -147,19 +145,12 @@ class Scheduler {
       const hasWork = isRunning ? isFirst || this.last?.id === known || this.isDue : this.hasWork;
       const queues = !isRunning && blockedMs >= this.clock.queueAfterMs;
       const result = hasWork ? await this.attempt(queues) : "done";
-      const retryMs = result === "busy" && !isRunning ? this.busyMs() : 0;
+      const retryMs = result === "busy" && !isRunning ? Math.max(RETRY_MS, blockedMs / 2) : 0;
       blockedMs = retryMs === 0 ? 0 : blockedMs + retryMs;
       if (result === "busy" && isRunning && this.isDue) this.warnOfOverdue(this.job.schedule.latest(this.clock.now()));
       if (retryMs > 0) await pause(retryMs, { signal: this.leaving }, this.clock.timers);
       else if (result !== "failed") await this.sleep();
     }
-  }
-
-  /** Returns how long to wait before the next look if the lock is busy. Its holder is usually about to claim the run, so there is no hurry. */
-  private busyMs(): number {
-    const { schedule } = this.job;
-    const due = schedule.next(this.clock.now());
-    return Math.min(BUSY_MS, Math.max(RETRY_MS, (schedule.next(due) - due) / 10 || 0));
   }
 
   /** Sleeps until the next due time, or until it is time to look whether another client's run has been interrupted or returned. */
