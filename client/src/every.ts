@@ -295,7 +295,7 @@ class Scheduler {
     return hasEnded ? running : "timedOut";
   }
 
-  /** Logs each further due time that passes while this client runs the job or waits for its lock. */
+  /** Warns that the job is overdue if its next due time passes while this client is still running it, or still waiting for its lock. */
   private async warnWhileOverdue(signal: AbortSignal): Promise<void> {
     const { clock } = this;
     const { schedule } = this.job;

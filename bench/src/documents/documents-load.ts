@@ -16,7 +16,10 @@ const UPDATE = 2;
 /** Connections that are opened at the same time. */
 const AT_ONCE = 50;
 const WRITERS = 10;
-/** People type independently, so their letters must not leave in bursts, in which each would wait for the others. */
+/**
+ * How often the load generator sends the edits that are due. With a longer step, they would reach the server in bursts and queue behind
+ * each other, which real people's edits do not.
+ */
 const STEP_MS = 1;
 /** Upper bound on a client's number of edits. An edit is identified by the key `client * CLOCKS + clock`. */
 const CLOCKS = 2 ** 21;

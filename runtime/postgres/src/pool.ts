@@ -124,7 +124,8 @@ export class Pool {
     clearTimeout(slot.timer);
     slot.state = "idle";
     this.closeWhenUnused(connection, slot, 1);
-    // Let the borrower act on its answer first. If that has given it a lock, the next statement needs a time limit.
+    // Serve the next query only after the caller has handled its result. That result may grant the client a lock, and from then on
+    // statements need a time limit, so that they cannot delay the lock's renewal.
     if (this.waiters.length > 0) setImmediate(() => this.serve());
   }
 

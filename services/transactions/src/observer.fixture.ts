@@ -67,7 +67,7 @@ export class Observer {
     await this.memory.decide(parseBranchId(tx)!.tx);
   }
 
-  /** Lists the prepared branches, and the lost ones among those that {@link commit} has decided. */
+  /** Lists the branches that are still prepared, and those that a database has lost although {@link commit} had committed them. */
   async list(): Promise<Listing> {
     const listing = await perform(inspectDatabases(this.participants, backgroundTimers));
     return perform(withLosses(listing, LEDGER, backgroundTimers, this.participants));
