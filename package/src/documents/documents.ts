@@ -168,9 +168,9 @@ export class Documents {
   }
 
   /**
-   * Saves a document's current content as a labelled version.
+   * Saves a document's current content as a new, labelled version. It stays until you remove it, or delete the document.
    * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
-   *   have been kept, or may still be kept later. `refused` if there is no such document, or a limit is reached.
+   *   have been kept, or may still be kept later. `refused` if there is no such document, or it has 100 labelled versions.
    * @example
    * await documents.keep("notes", "First draft");
    */
@@ -196,7 +196,7 @@ export class Documents {
 
   /**
    * Removes a version, with the content that only this version still has. If there is no such version, it does nothing.
-   * @param timeMs - Identifies the version: its `timeMs` in `versions`. If several versions have that time, all are removed.
+   * @param timeMs - Identifies the version: its `timeMs` in `versions`.
    * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
    *   have been removed, or may still be removed later. It is safe to call again. `refused` if there is no such document.
    * @example

@@ -30,7 +30,10 @@ export interface Editable {
 }
 
 export interface DocumentVersion {
-  /** Time of the version's last edit, in milliseconds since 1970. It also identifies the version. */
+  /**
+   * Time of the version's last edit, in milliseconds since 1970. It also identifies the version, so if another version has had that time,
+   * this is the next free millisecond.
+   */
   readonly timeMs: number;
   /** The label given to the version. It is empty if the version was kept automatically. */
   readonly label: string;

@@ -82,6 +82,8 @@ test("a version has the authors since the one before it, also those of removed v
     apply({ type: "keep", name: "a", label: `${i}` });
   }
   const document = store.documents.get("a")!;
+  for (const { timeMs } of document.versions.slice(0, 10))
+    apply({ type: "removeVersion", name: "a", versionMs: timeMs });
   const authors = document.versions.map(({ timeMs }) => authorsOf(document, timeMs));
   assert.deepEqual(authors.at(-1), ["ann", "user 29"]);
   assert.equal(new Set(authors.flat()).size, 31);

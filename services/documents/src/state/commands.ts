@@ -133,7 +133,7 @@ export type DocumentCommand =
   | { readonly type: "drop"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
-  /** Removes the versions of this time. There are several if the same state was kept more than once. */
+  /** Removes the version that this time identifies. */
   | { readonly type: "removeVersion"; readonly name: string; readonly versionMs: number }
   /** One part of a long command. The last part executes the whole command and returns its result. */
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
@@ -196,6 +196,8 @@ const REFUSALS = [
   "unloaded",
   /** The document was deleted, and has not been created again. */
   "deleted",
+  /** The document has as many labelled versions as it may have. */
+  "tooManyVersions",
 ] as const;
 
 export type EditResult =

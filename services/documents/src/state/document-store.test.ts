@@ -127,7 +127,7 @@ test("versions share their bytes, and each has its text after others were remove
   }
   const check = (): void => {
     const { versions } = store.documents.get("a")!;
-    assert.equal(versions.length, 40);
+    assert.equal(versions.length, 50);
     for (const version of versions) {
       const kept = store.readVersion("a", version).root("text", SharedText).toString();
       assert.ok(kept === texts.get(version.timeMs));
@@ -142,7 +142,7 @@ test("versions share their bytes, and each has its text after others were remove
   check();
   store.close(store.documents.get("a")!);
   check();
-  assert.equal(store.values.count, 41);
+  assert.equal(store.values.count, 51);
   assert.ok(store.values.sizes().memoryBytes < 110_000);
 });
 

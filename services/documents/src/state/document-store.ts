@@ -45,7 +45,7 @@ import { PartialCommands } from "./partial-commands.ts";
 import { type Author, Revocations } from "./revocations.ts";
 import { StoredDocument } from "./stored-document.ts";
 import { documentOf, namesOf, refOf } from "./value-names.ts";
-import type { Version } from "./versions.ts";
+import { LABELLED, type Version } from "./versions.ts";
 
 /** A command for one document. */
 type Change = Extract<DocumentCommand, { name: string }>;
@@ -413,8 +413,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.capture(document);
     this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
-    if (command.type === "keep") document.keep(command.label);
-    else document.removeVersions((version) => version.timeMs === command.versionMs);
+    if (command.type === "keep") return keep(document, command.label);
+    document.removeVersion(command.versionMs);
     return DONE;
   }
 
@@ -546,6 +546,15 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private capture(document: StoredDocument): void {
     for (const snapshot of this.snapshots) snapshot.capture(document);
   }
+}
+
+function keep(document: StoredDocument, label: string): EditResult {
+  if (document.versions.filter((version) => version.label !== "").length >= LABELLED) {
+    const text = `${document.name} has ${LABELLED} labelled versions already: remove one with documents.removeVersion`;
+    return refused("tooManyVersions", text);
+  }
+  document.keep(label);
+  return DONE;
 }
 
 function checksumOf({ name, checksum, versions, restores, unloads, isDeleted }: StoredDocument): number {

@@ -58,7 +58,7 @@ export class StoredDocument {
   edits = 0;
   /** A running checksum of all applied updates, in order. */
   checksum = 0;
-  /** Time of the last edit, in milliseconds since 1970. */
+  /** Time of the last edit, in milliseconds since 1970. It is moved ahead where that keeps the times of versions unique. */
   changedMs = 0;
   /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
@@ -196,10 +196,14 @@ export class StoredDocument {
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    // A version is identified by the time of its last edit, so this edit must get a later time than the last version.
-    // The log's timestamp alone may not be later. All entries of a batch share one timestamp, and after a clock was
+    // The log's timestamp may not be later than the last version. All entries of a batch share one timestamp, and after a clock was
     // ahead, timestamps stop advancing for a while.
-    this.changedMs = Math.max(timeMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
+    this.changedMs = Math.max(timeMs, this.nextVersionMs);
+  }
+
+  /** The time that a version would get now: that of the last edit, unless an earlier version has taken it. */
+  private get nextVersionMs(): number {
+    return Math.max(this.changedMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
   }
 
   /** Deletes the content and all versions. Returns the update that empties the clients' replicas. */
@@ -258,22 +262,20 @@ export class StoredDocument {
   keep(label: string): void {
     this.store();
     const content = this.contents.add(reverseDelta(this.open(), this.open()));
-    this.addVersion({ timeMs: this.changedMs, label, content });
+    this.addVersion({ timeMs: this.nextVersionMs, label, content });
     const surplus = surplusOf(this.versions);
-    this.removeVersions((version) => surplus.includes(version));
+    if (surplus !== undefined) this.removeVersion(surplus.timeMs);
   }
 
-  /** Removes some of the {@link versions}. The older ones can still be read, because they take over the deltas. @throws ValueLost */
-  removeVersions(isUnwanted: (version: Version) => boolean): void {
+  /** Removes a version, if it is still kept. The older ones can still be read, because the next one takes over its delta. @throws ValueLost */
+  removeVersion(timeMs: number): void {
     // Store the document first. Its size is then exact again, so that the room that we free counts at once.
     this.store();
-    // Go oldest first. Removing a version replaces the object for the next older one. So if we went newest first, we could
-    // come to an object that is no longer in the list.
-    for (const version of this.versions.filter(isUnwanted)) {
-      const at = this.versions.indexOf(version);
-      if (at > 0) this.extend(at - 1, this.contents.tryRead(version.content));
-      this.forgetVersion(version);
-    }
+    const version = this.versionAt(timeMs);
+    if (version === undefined) return;
+    const at = this.versions.indexOf(version);
+    if (at > 0) this.extend(at - 1, this.contents.tryRead(version.content));
+    this.forgetVersion(version);
   }
 
   addVersion(version: Version): void {
@@ -343,6 +345,8 @@ export class StoredDocument {
 
   private forgetVersion(version: Version): void {
     this.versions = this.versions.filter((each) => each !== version);
+    // No later version may get this time, or a repeated call to remove this version would remove that one.
+    this.changedMs = Math.max(this.changedMs, version.timeMs + 1);
     this.count(version, -1);
     this.contents.release(version.content);
   }

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { textOf } from "@quorate/crdt/document";
 import { Random } from "@quorate/kernel";
 import * as Y from "yjs";
 
 import { edited } from "./document-store.fixture.ts";
 import { DocumentStore } from "./document-store.ts";
+import { restoring } from "./restoring.ts";
 
 test("versions that fill a document are named as the cause, and removing any of them makes room and keeps the others", () => {
   for (const removed of [[0], [1], [2], [0, 1, 2]]) {
@@ -36,4 +38,66 @@ test("versions that fill a document are named as the cause, and removing any of 
       assert.deepEqual(doc.getMap("pictures").get("title"), pictures[Number(version.label)]);
     }
   }
+});
+
+/** Edits and keeps versions of a document, while the log's clock stands still. */
+function withVersions() {
+  const { store, text, send, apply } = edited();
+  const versions = () => store.documents.get("a")!.versions;
+  return {
+    store,
+    apply,
+    versions,
+    type: (words: string) => {
+      text.insert(text.length, words);
+      send();
+    },
+    keep: (label: string) => apply({ type: "keep", name: "a", label }),
+    remove: (versionMs: number) => apply({ type: "removeVersion", name: "a", versionMs }),
+    listed: () => versions().map((version) => `${version.label}: ${textOf(store.readVersion("a", version))}`),
+  };
+}
+
+test("removing a version leaves the others, also those of the same content or the same millisecond", () => {
+  const all = ["Draft: a", "Signed: ab", "Sent: ab", ": ab"];
+  for (const [at, removed] of all.entries()) {
+    const { store, apply, type, keep, remove, versions, listed } = withVersions();
+    type("a");
+    keep("Draft");
+    type("b");
+    keep("Signed");
+    keep("Sent");
+    const draft = versions()[0]!;
+    const update = restoring(store.read("a"), store.readVersion("a", draft), 1);
+    apply({ type: "restore", name: "a", versionMs: draft.timeMs, restores: 0, update });
+    remove(versions()[at]!.timeMs);
+    assert.deepEqual(
+      listed(),
+      all.filter((each) => each !== removed),
+    );
+  }
+});
+
+test("a repeated removal does not remove a version that was kept meanwhile", () => {
+  for (const words of ["", "b"]) {
+    const { type, keep, remove, versions, listed } = withVersions();
+    type("a");
+    keep("Draft");
+    const { timeMs } = versions()[0]!;
+    remove(timeMs);
+    if (words !== "") type(words);
+    keep("Final");
+    remove(timeMs);
+    assert.deepEqual(listed(), [`Final: a${words}`]);
+  }
+});
+
+test("one labelled version too many is refused, and does not push out the oldest", () => {
+  const { type, keep, remove, versions, listed } = withVersions();
+  type("a");
+  for (let at = 0; at < 100; at++) keep(`${at}`);
+  assert.match(JSON.stringify(keep("more")), /refused.*removeVersion/);
+  assert.deepEqual([versions().length, listed()[0]], [100, "0: a"]);
+  remove(versions()[1]!.timeMs);
+  assert.equal(keep("more").type, "done");
 });

@@ -4,6 +4,7 @@ import type { Content } from "./contents.ts";
 
 /** A state of a document that can be restored. */
 export interface Version {
+  /** Identifies the version. No other version of the document gets this time, even after this one has been removed. */
   readonly timeMs: number;
   /** The operator's label, or "" for a version that was kept automatically. */
   readonly label: string;
@@ -16,25 +17,20 @@ export interface Version {
 
 /** Maximum number of versions without a label. */
 const UNLABELLED = 20;
-/** Maximum number of versions with a label. Beyond that, the oldest is removed. */
-const LABELLED = 20;
+/**
+ * Maximum number of versions with a label. Only the application removes those, so a further one is refused. There has to be a limit,
+ * because reading a version goes through all newer ones.
+ */
+export const LABELLED: number = 100;
 
 /**
- * Returns the versions to remove in order to stay within the limits.
- * @param versions - All versions, oldest first.
+ * If there are too many automatic versions, this chooses the one that would be missed least. Removing a version leaves a gap in time between
+ * its neighbours, and we choose the one whose gap is smallest relative to its age. The oldest and the newest version are never chosen.
+ * @param all - All versions, oldest first.
  */
-export function surplusOf(versions: readonly Version[]): readonly Version[] {
-  const labelled = versions.filter(({ label }) => label !== "");
-  const others = versions.filter(({ label }) => label === "");
-  const surplus = labelled.slice(0, Math.max(0, labelled.length - LABELLED));
-  return others.length > UNLABELLED ? [...surplus, mostDispensable(others)] : surplus;
-}
-
-/**
- * Chooses the version that would be missed least. Removing a version leaves a gap in time between its neighbours, and
- * we choose the one whose gap is smallest relative to its age. The oldest and the newest version are never chosen.
- */
-function mostDispensable(versions: readonly Version[]): Version {
+export function surplusOf(all: readonly Version[]): Version | undefined {
+  const versions = all.filter(({ label }) => label === "");
+  if (versions.length <= UNLABELLED) return undefined;
   const newest = versions.at(-1)!.timeMs;
   let found = versions[1]!;
   let least = Infinity;
