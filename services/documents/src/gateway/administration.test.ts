@@ -47,7 +47,14 @@ async function withVersion(t: TestContext) {
   t.after(() => log.close());
   const prepareLatest = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
   const loading = { prepareLatest };
-  const options = { documents: store, log, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
+  const options = {
+    documents: store,
+    log,
+    loading,
+    feed: { hasHook: false, whenDelivered() {} },
+    clock: systemClock,
+    randomId,
+  };
   const administration = new Administration(options);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");

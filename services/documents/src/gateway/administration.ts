@@ -2,7 +2,7 @@
 
 import { ValueLost } from "@quorate/consensus";
 import { type Doc, DocumentError, mergeUpdates } from "@quorate/crdt/document";
-import type { Outcome } from "@quorate/service";
+import type { Clock, Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
 import type { ChangeFeed } from "../hooks/change-feed.ts";
@@ -50,6 +50,7 @@ export interface AdministrationOptions {
   readonly log: Pick<DocumentLog, "catchUp" | "execute">;
   readonly loading: Pick<Loading, "prepareLatest">;
   readonly feed: Pick<ChangeFeed, "hasHook" | "whenDelivered">;
+  readonly clock: Clock;
   readonly randomId: () => number;
   /** The context for the `load` and `change` hooks, as JSON. */
   readonly context?: string | undefined;
@@ -226,7 +227,7 @@ export class Administration {
       let update: Uint8Array;
       try {
         update = replacing(documents.read(name), wanted, this.options.randomId());
-        const reason = documents.lackOfRoom(name, update);
+        const reason = documents.lackOfRoom(name, update, this.options.clock.now());
         if (reason !== "") return reply({ type: "refused", reason });
       } catch (error) {
         if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });

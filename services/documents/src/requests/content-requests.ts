@@ -15,7 +15,7 @@ import type { Admitted } from "../gateway/admission.ts";
 import { versionsOf } from "../gateway/administration.ts";
 import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
-import type { EditOutcome } from "../rooms/editing.ts";
+import { type EditOutcome, STORAGE_FULL } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { Edit } from "../state/commands.ts";
 import { DELETED, type DocumentStore } from "../state/document-store.ts";
@@ -233,7 +233,7 @@ function answerOf(outcome: EditOutcome): Answer {
     case "stored":
       return jsonAnswer(200, { isWaiting: outcome.isWaiting });
     case "full":
-      return refusal("full", "the storage is full");
+      return refusal("full", STORAGE_FULL);
     case "invalid":
       return refusal("badRequest", outcome.reason);
     default:

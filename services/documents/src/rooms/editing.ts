@@ -22,6 +22,9 @@ export type EditOutcome =
   /** The outcome is unknown: the edit may have been stored, or may still be stored later. */
   | { readonly type: "unknown"; readonly reason: string };
 
+export const STORAGE_FULL =
+  "the storage is full: delete documents, or remove old versions with documents.removeVersion";
+
 export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
 
 /** An update up to this length is always decoded and examined, even if it is longer than the storage quota. */
@@ -235,7 +238,7 @@ export class Editing {
    */
   private faultOf({ name, update, load }: Edit): EditOutcome | undefined {
     try {
-      const reason = this.documents.lackOfRoom(name, update);
+      const reason = this.documents.lackOfRoom(name, update, this.clock.now());
       if (reason !== "") return { type: "invalid", reason };
       // A row is not checked, because it comes from the application, and the check would decode it once more.
       if (load?.type !== "row") checkCost(this.read(name), update, PASSES);

@@ -28,7 +28,7 @@ import {
   syncStatus,
 } from "../wire/messages.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
-import type { Editing, Unrefused } from "./editing.ts";
+import { type Editing, STORAGE_FULL, type Unrefused } from "./editing.ts";
 import { readStates } from "./presence.ts";
 import type { Member, Room } from "./room.ts";
 import { SessionEdits } from "./session-edits.ts";
@@ -336,7 +336,7 @@ export class Session implements Member {
         return this.acknowledge();
       case "full":
         // The client keeps reconnecting until there is room.
-        return this.socket.closeLater(FULL_MS, CLOSE.tryLater, "the storage is full");
+        return this.socket.closeLater(FULL_MS, CLOSE.tryLater, STORAGE_FULL);
       case "invalid":
         return this.options.onInvalid(outcome.reason);
       case "unknown":

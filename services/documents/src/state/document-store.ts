@@ -62,6 +62,12 @@ const TOO_MANY_VERSIONS =
 const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
+/**
+ * Measuring a document takes as long as encoding it. If that has lowered its estimated size by less than this share, the document
+ * is really almost full, and is not measured again for {@link MEASURE_MS}.
+ */
+const MEASURE_GAIN = 1 / 16;
+const MEASURE_MS = 10_000;
 
 export class DocumentStore implements StateMachine<DocumentResult> {
   readonly results: Codec<DocumentResult> = resultCodec;
@@ -198,9 +204,21 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   /**
    * Returns why this node could not store or open the document after an update, or "" if it could.
-   * @throws DocumentError if the update is invalid.
+   * @throws DocumentError if the update is invalid, or ValueLost.
    */
-  lackOfRoom(name: string, update: Uint8Array): string {
+  lackOfRoom(name: string, update: Uint8Array, nowMs: number): string {
+    const [reason, document] = [this.estimatedLack(name, update), this.documents.get(name)];
+    if (reason === "" || document === undefined || document.isStored) return reason;
+    if (nowMs < document.nextMeasureMs) return reason;
+    // The estimate counts every update since the document was stored, even if its content has been deleted again. Storing it gives
+    // the exact size.
+    const estimate = document.bytes;
+    this.store(document);
+    if (estimate - document.bytes < MEASURE_GAIN * estimate) document.nextMeasureMs = nowMs + MEASURE_MS;
+    return this.estimatedLack(name, update);
+  }
+
+  private estimatedLack(name: string, update: Uint8Array): string {
     const { size = 0, bytes = 0 } = this.documents.get(name) ?? {};
     if (size + update.length > this.documentBytes) return TOO_LARGE;
     if (bytes + update.length > this.documentBytes) return TOO_MANY_VERSIONS;

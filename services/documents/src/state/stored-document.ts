@@ -76,6 +76,8 @@ export class StoredDocument {
   isDeleted = false;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
+  /** Until this time, a lack of room is no reason to measure the size again. It is not part of the replicated state. */
+  nextMeasureMs = 0;
   /**
    * The serialized document from before the latest edits. Old versions are rebuilt by applying deltas backwards from
    * this state. So it stays on disk until the document is written again.

@@ -7,7 +7,7 @@ import { contextField, messageOf } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { LoadRequest } from "../hooks/hooks.ts";
 import type { DocumentLog } from "../log/log.ts";
-import type { Editing } from "../rooms/editing.ts";
+import { type Editing, STORAGE_FULL } from "../rooms/editing.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { rowOf } from "./rows.ts";
 
@@ -115,7 +115,7 @@ export class Loading {
       this.editing.store({ name, schema: 0, isFirst: false, update, load: { type, unloads } }, (outcome) => {
         if (outcome.type === "stored") end(undefined);
         else if (outcome.type === "unknown") end(unreached(this.log));
-        else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
+        else fail(outcome.type === "full" ? STORAGE_FULL : outcome.reason);
       });
     };
     const onFailure = (error: unknown): void =>
