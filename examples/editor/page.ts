@@ -65,9 +65,11 @@ function openEditor({ user, access }: Grant) {
     name: note,
     onAuthenticationFailed({ reason }) {
       // Any other refusal means that the login has ended.
-      if (reason !== "the document was deleted") return location.reload();
+      if (reason !== "document-deleted") return location.reload();
       isDeleted = true;
-      editor.setEditable(false);
+      // Discard our copy. It may have offline edits, which must not reach a new note of this name.
+      editor.destroy();
+      provider.destroy();
       $("#status").textContent = "Deleted";
     },
   });

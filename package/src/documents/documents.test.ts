@@ -57,7 +57,7 @@ test("documents are served at a path of the application's server, with its hooks
   await documents.delete("letter");
   await until(() => text.toString() === "" && changes.at(-1)!.isDeleted);
   assert.equal(await content.text("letter"), undefined);
-  await until(() => letter.problem === "the document was deleted");
+  await until(() => letter.problem === "document-deleted");
   await documents.replace("letter", { text: "Dear Cy" });
   letter.reconnect();
   await until(() => text.toString() === "Dear Cy");

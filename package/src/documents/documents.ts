@@ -209,7 +209,7 @@ export class Documents {
   }
 
   /**
-   * Deletes a document with its versions. Its clients are emptied and refused with the reason "the document was deleted", and it takes no
+   * Deletes a document with its versions. Its clients are refused with the reason "document-deleted", and it takes no
    * edits until {@link replace} or `content().write` creates it again. That also holds for a document that had no content yet.
    * It resolves when the `change` hook has stored the deletion.
    * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its

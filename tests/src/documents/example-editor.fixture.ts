@@ -100,8 +100,7 @@ export async function useExample(t: TestContext, application: Application): Prom
     await start(1);
     for (const page of [here!, there!, away!]) {
       await page.getByText("Deleted").waitFor();
-      // Any transaction makes Tiptap write its empty paragraph, also the one for a caret that has gone.
-      await page.evaluate(`document.querySelector("#editor .tiptap").editor.commands.insertContent("back")`);
+      assert.equal(await page.innerText("#editor"), "");
     }
     await there!.reload();
     await there!.getByText("Deleted").waitFor();

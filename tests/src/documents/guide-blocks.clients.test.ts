@@ -157,16 +157,16 @@ test("Python changes one field of an existing document", async (t) => {
   assert.deepEqual(await content.json("notes"), { title: "Menu", dishes: ["Soup"] });
 });
 
-test("in a browser, CodeMirror and the program with a copy both edit an existing document", async (t) => {
-  const { address, content } = await startInstance(t, { database: pool, ...postgresHooks(pool) });
+/** Returns a function that runs a block in a new tab of one browser, with the server at `address` in place of the guide's. */
+async function startBrowser(t: TestContext, address: string) {
   // Only the packed package has the build for browsers.
   const installed = new InstalledPackage();
   atEnd(t, () => installed.remove());
   await installed.install();
-  const browser = await launchBrowser(t);
-  const openPage = async (code: string) => {
+  const browser = await (await launchBrowser(t)).newContext();
+  return async (code: string) => {
     linkImports(installed.directory, code);
-    const contents = code.replaceAll(/[\d.]+:7500/g, address);
+    const contents = code.replaceAll(/[\d.]+:7500/g, address).replace("wss://example.com", `ws://${address}`);
     const { outputFiles } = await build({
       stdin: { contents, loader: "ts", resolveDir: installed.directory },
       bundle: true,
@@ -181,6 +181,34 @@ test("in a browser, CodeMirror and the program with a copy both edit an existing
     await page.addScriptTag({ type: "module", content: outputFiles[0]!.text });
     return page;
   };
+}
+
+test("the handler for a deletion discards offline edits, so that they do not enter a new document of that name", async (t) => {
+  const { address, content, documents } = await startInstance(t, { database: pool, ...postgresHooks(pool) });
+  const openPage = await startBrowser(t, address);
+  const code = `${blockWith("clearData", DATABASE)}
+    const showDeleted = () => document.body.append("Gone");
+    Object.assign(globalThis, { doc, local, provider, text: doc.getText("text") });`;
+  const page = await openPage(code);
+  await page.waitForFunction(`globalThis.text?.toString() === "legacy" && local.synced`);
+  await page.evaluate("provider.disconnect()");
+  await page.waitForFunction(`provider.configuration.websocketProvider.status === "disconnected"`);
+  // Like Tiptap when it makes a heading, this copies the old text under new ids.
+  await page.evaluate("text.insert(0, text.toString())");
+  await documents.delete("notes");
+  await page.evaluate("void provider.connect()");
+  await page.getByText("Gone").waitFor();
+  assert.equal(await page.evaluate("doc.isDestroyed"), true);
+
+  await content.write("notes", { text: "new" });
+  const next = await openPage(code);
+  await next.waitForFunction("globalThis.provider?.synced && local.synced");
+  assert.equal(await next.evaluate("text.toString()"), "new");
+});
+
+test("in a browser, CodeMirror and the program with a copy both edit an existing document", async (t) => {
+  const { address, content } = await startInstance(t, { database: pool, ...postgresHooks(pool) });
+  const openPage = await startBrowser(t, address);
   const editor = (await openPage(blockWith("EditorView", GUIDE))).getByRole("textbox");
   await editor.getByText("legacy").click();
   await editor.pressSequentially("!");

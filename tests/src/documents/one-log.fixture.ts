@@ -142,10 +142,10 @@ const CASES: Readonly<Record<string, (deploy: Deploy, t: TestContext) => Promise
     const refused = new Promise((resolve) => reader.provider.on("authenticationFailed", resolve));
     await a.documents.delete("page");
     rows.delete("page");
-    assert.deepEqual([await refused, reader.text.toJSON()], [{ reason: "the document was deleted" }, ""]);
+    assert.deepEqual([await refused, reader.text.toJSON()], [{ reason: "document-deleted" }, ""]);
     reader.close();
     const [next, other] = await deploy(hooks);
-    await assert.rejects(next.open("page", { doc: away.doc }), /the document was deleted/);
+    await assert.rejects(next.open("page", { doc: away.doc }), /document-deleted/);
     assert.deepEqual(
       [away.text.toJSON(), await next.content.text("page"), await next.documents.undelivered(), rows.size],
       ["", undefined, [], 0],

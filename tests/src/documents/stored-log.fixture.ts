@@ -63,7 +63,7 @@ export async function checkSample(t: TestContext, options: DocumentsOptions): Pr
     assert.deepEqual([draft!.label, draft!.authors, others], ["draft", ["ann"], []]);
     await documents.restore(page, draft!.timeMs);
     assert.equal(await content.text(page), "a first draft");
-    await assert.rejects(open(`${place}/deleted`, { token: tokenOf("ann") }), /the document was deleted/);
+    await assert.rejects(open(`${place}/deleted`, { token: tokenOf("ann") }), /document-deleted/);
     const { text, users, context } = await until(() => changes.get(`${place}/undelivered`));
     assert.deepEqual([text, users, context], ["precious", ["cy"], { tenant: "acme" }]);
     const readAs = (user: string) =>

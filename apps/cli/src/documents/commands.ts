@@ -3,6 +3,7 @@
 import { buffer, text as readText } from "node:stream/consumers";
 
 import { contentOf, Doc, DocumentError, erasureOf, includes, revert, SharedText, textOf } from "@quorate/crdt/document";
+import { DELETED } from "@quorate/documents/client";
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
 
@@ -126,14 +127,8 @@ export async function importOne(name: string, flags: ImportFlags, terminal: Term
   try {
     await withDocument(name, flags, edit);
   } catch (error) {
-    if (
-      !(
-        error instanceof CliError &&
-        error.fault.code === "refused" &&
-        error.fault.reason === "the document was deleted"
-      )
-    )
-      throw error;
+    const fault = error instanceof CliError ? error.fault : undefined;
+    if (fault?.code !== "refused" || fault.reason !== DELETED) throw error;
     await ask(flags, "/documents/recreate", { name }, v.unknown());
     await withDocument(name, flags, edit);
   }

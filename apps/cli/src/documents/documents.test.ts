@@ -34,7 +34,7 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   assert.match((await documents("delete", "notes", "--context", "acme")).stderr, /--context must be JSON/);
   await documents("delete", "notes", "--context", '{"tenant":"acme"}');
   assert.equal((await documents("ls")).stdout, "there are no documents\n");
-  assert.match((await documents("export", "notes")).stderr, /the document was deleted/);
+  assert.match((await documents("export", "notes")).stderr, /document-deleted/);
   await write("again");
   assert.equal((await documents("export", "notes", "--text", "text")).stdout, "again");
 

@@ -11,3 +11,4 @@ export {
   type VersionOptions,
 } from "./content.ts";
 export { DocumentClient, type DocumentClientOptions } from "./document-client.ts";
+export { DELETED } from "../wire/messages.ts";

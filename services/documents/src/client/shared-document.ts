@@ -178,7 +178,8 @@ export class SharedDocument {
   }
 
   /**
-   * Why the cluster refuses the document or its edits, or why the local storage has failed. It is "" if all is well.
+   * Why the cluster refuses the document or its edits, or why the local storage has failed. It is "" if all is well,
+   * and "document-deleted" if the document was deleted.
    */
   get problem(): string {
     return this.refusal === "" ? this.storageFault : this.refusal;

@@ -16,10 +16,18 @@ import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
 import { EarlyMessages } from "../rooms/stateless.ts";
-import { DELETED } from "../state/document-store.ts";
 import type { Revocations } from "../state/revocations.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
-import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS, SYNC, syncMessage } from "../wire/messages.ts";
+import {
+  addressOf,
+  AUTH,
+  authMessage,
+  DELETED,
+  MESSAGE,
+  QUERY_AWARENESS,
+  SYNC,
+  syncMessage,
+} from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 
 /** What a client sends in its HTTP upgrade request. */
@@ -343,7 +351,7 @@ export class Connection {
     socket.send([authMessage(AUTH.denied, reason)], addressOf(address));
   }
 
-  /** Tells a client that its document was deleted. It first gets the `erasure`, so that its replica and its local storage are emptied too. */
+  /** Tells a client that its document was deleted. It first gets the `erasure`, which removes all that we have had from its replica. */
   private refuseDeleted(address: string, erasure: Uint8Array): void {
     this.options.socket.send([syncMessage(SYNC.update, erasure)], prefixOf(address));
     this.refuse(address, DELETED, CLOSE.deleted);

@@ -18,7 +18,7 @@ import type { DocumentGateway } from "../gateway/gateway.ts";
 import { type EditOutcome, STORAGE_FULL } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { Edit } from "../state/commands.ts";
-import { DELETED, type DocumentStore } from "../state/document-store.ts";
+import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import { type Hindrance, unreached } from "../storage/loading.ts";
@@ -213,7 +213,8 @@ export class ContentRequests {
     const [{ name }, { editing }] = [request, this.gateway];
     // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
-    if (editing.isDeleted(name)) return refusal("refused", `${DELETED}: create it again with write or replace`);
+    if (editing.isDeleted(name))
+      return refusal("refused", "the document was deleted: create it again with write or replace");
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
     return answerOf(await new Promise<EditOutcome>((reply) => editing.store(editOf(request, update), reply)));
   }

@@ -1,7 +1,7 @@
 /** Tests the awareness states of clients that reconnect. */
 
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { mock, test, type TestContext } from "node:test";
 
 import { Awareness } from "@quorate/crdt/document";
 import { bytes, Reader, uint } from "@quorate/kernel";
@@ -170,4 +170,24 @@ test("in a document with many users, the others repeat their states after a retu
   connect("n1", last);
   assert.ok(repeated.mock.callCount() > 0);
   assert.equal(last.states.size, 22);
+});
+
+test("a node that learns of a deletion from a snapshot tells the document's clients", async () => {
+  const documents = { isDeleted: () => true };
+  const rooms = new Rooms({ atEnd: (write) => write(), clock, nodes: () => 1, documents, tell: () => {} });
+  const [room, erasure, onDeleted] = [rooms.open("a"), Uint8Array.of(0, 0), mock.fn()];
+  // The cast is safe, because the session is only told of the deletion.
+  room.sessions.add(
+    new Session({
+      room,
+      clock,
+      address: "",
+      prefix: new Uint8Array(0),
+      permission: {},
+      onDeleted,
+    } as unknown as SessionOptions),
+  );
+  rooms.resend(() => erasure, assert.ifError);
+  await new Promise<void>((resolve) => void clock.soon(resolve));
+  assert.deepEqual(onDeleted.mock.calls[0]?.arguments, [erasure]);
 });

@@ -78,7 +78,7 @@ test("the clients of a deleted document are emptied and refused, also if it had 
   away.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
   for (const name of ["a", "blank"]) await server.administration.delete(name, { mayBeMissing: true });
   away.provider.connect();
-  for (const end of ends) assert.deepEqual(await end, [4404, "the document was deleted", ""]);
+  for (const end of ends) assert.deepEqual(await end, [4404, "document-deleted", ""]);
   assert.equal(documents.size, 0);
 });
 

@@ -21,6 +21,7 @@ import {
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, messageOf, utf8 } from "@quorate/kernel";
 
+import { DELETED } from "../wire/messages.ts";
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes, type Receipt } from "./changes.ts";
 import {
@@ -53,8 +54,6 @@ type Change = Extract<DocumentCommand, { name: string }>;
 export const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
 export const REVOKED: EditResult = refused("revoked", "the access was revoked");
-/** What the clients of a deleted document are told. Applications compare it, so it must not change. */
-export const DELETED = "the document was deleted";
 export const TOO_LARGE =
   "the document would not fit into the memory of the server, or into a row of its database: split it";
 const TOO_MANY_VERSIONS =
