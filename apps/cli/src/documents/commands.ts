@@ -1,8 +1,20 @@
 /** `quorate documents ls | export | import | versions | keep | restore | remove-version | delete | revoke | users | undelivered`. */
 
 import { buffer, text as readText } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
 
-import { contentOf, Doc, DocumentError, erasureOf, includes, revert, SharedText, textOf } from "@quorate/crdt/document";
+import {
+  contentOf,
+  diffUpdate,
+  Doc,
+  DocumentError,
+  erasureOf,
+  includes,
+  mergeUpdates,
+  revert,
+  SharedText,
+  textOf,
+} from "@quorate/crdt/document";
 import { DELETED } from "@quorate/documents/client";
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
@@ -100,19 +112,14 @@ function textIn(doc: Doc, root: string | undefined): string {
 
 /**
  * Merges an update into a document, or replaces one of its texts. A deleted document is created again.
- * @throws CliError if the document cannot be edited, or the input is not an update.
+ * @throws CliError if the document cannot be edited, or would not have the content afterwards.
  */
 export async function importOne(name: string, flags: ImportFlags, terminal: Terminal): Promise<ExitStatus> {
   const { text } = flags;
   const input = text === undefined ? await buffer(process.stdin) : await readText(process.stdin);
   const content = typeof input === "string" ? input : docOf(input);
   const edit = (doc: Doc): void => {
-    if (typeof content !== "string") {
-      doc.apply(content.encode());
-      // If all of this content was deleted before, merging it has no effect. Insert it under new ids then.
-      if (includes(doc, erasureOf(doc))) revert(doc, content);
-      return;
-    }
+    if (typeof content !== "string") return merge(content, doc, name);
     if (typeof (contentOf(doc)[text!] ?? "") !== "string") {
       const reason = `${JSON.stringify(text)} in ${name} is not a plain text: import an update instead`;
       throw new CliError({ code: "usage", reason });
@@ -136,12 +143,34 @@ export async function importOne(name: string, flags: ImportFlags, terminal: Term
   return EXIT.fine;
 }
 
-/** @throws CliError if the input is not an update. */
+/**
+ * Merges `content` into a document. A merge never brings back what the document has deleted, because it remembers the ids.
+ * @throws CliError if some of the content would be missing for that reason. The document is unchanged then.
+ */
+function merge(content: Doc, doc: Doc, name: string): void {
+  const update = content.encode();
+  const merged = new Doc({ client: 0 });
+  merged.apply(mergeUpdates([doc.encode(), update]));
+  // The difference of a document from itself consists of its deletions.
+  const remaining = docOf(update);
+  remaining.apply(diffUpdate(merged.encode(), merged.stateVector()));
+  const isWhole = isDeepStrictEqual(contentOf(remaining), contentOf(content));
+  if (!isWhole && !includes(doc, erasureOf(doc))) {
+    const reason = `${name} has deleted or overwritten some of this content, which a merge cannot undo: import it under another name, or delete ${name} first`;
+    throw new CliError({ code: "usage", reason });
+  }
+  doc.apply(update);
+  // The document was empty, so nothing is lost if we give it exactly this content, under new ids.
+  if (!isWhole) revert(doc, content);
+}
+
+/** @throws CliError if the input is not a whole document as an update. */
 function docOf(update: Uint8Array): Doc {
   try {
     const doc = new Doc({ client: 0 });
     doc.apply(update);
-    return doc;
+    if (!doc.isWaiting) return doc;
+    throw new CliError({ code: "usage", reason: "the input is only a part of a document: import a whole export" });
   } catch (error) {
     if (!(error instanceof DocumentError || error instanceof MalformedInput)) throw error;
     const reason = `the input is not a Yjs update (${error.message}); use --text for plain text`;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Doc, SharedText } from "@quorate/crdt/document";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { addressIn, ask, run, Running } from "../harness.fixture.ts";
@@ -42,4 +43,15 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   await documents("delete", "notes");
   await run(["documents", "import", "notes", ...at], { input: backup });
   assert.equal((await documents("export", "notes", "--text", "text")).stdout, "again");
+
+  await write("other");
+  const importing = (input: Uint8Array) => run(["documents", "import", "notes", ...at], { input: Buffer.from(input) });
+  assert.match((await importing(backup)).stderr, /notes has deleted or overwritten some of this content/);
+  const doc = new Doc({ client: 1 });
+  doc.root("title", SharedText).insert(0, "Menu");
+  const [whole, known] = [doc.encode(), doc.stateVector()];
+  doc.root("title", SharedText).insert(4, "s");
+  assert.match((await importing(doc.encode(known))).stderr, /only a part of a document/);
+  for (let round = 0; round < 2; round++) assert.equal((await importing(whole)).stdout, "notes is stored\n");
+  assert.deepEqual(JSON.parse((await documents("export", "notes", "--json")).stdout), { text: "other", title: "Menu" });
 });
