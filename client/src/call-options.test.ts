@@ -49,7 +49,8 @@ for (const [server, scheme, start] of [
       assert.equal(getEventListeners(stop.signal, "abort").length, 0, name);
       const pending = call(q, { signal: stop.signal });
       stop.abort("enough");
-      await assert.rejects(pending, { code: "cancelled", outcome: "never", cause: "enough" }, name);
+      if (name === "lead") assert.equal(await pending, undefined);
+      else await assert.rejects(pending, { code: "cancelled", outcome: "never", cause: "enough" }, name);
       await assert.rejects(call(q, { signal: stop.signal }), { code: "cancelled" }, name);
       await assert.rejects(call(q, { timeout: 1 } as CallOptions), /did you mean timeoutMs/, name);
     };
@@ -60,9 +61,11 @@ for (const [server, scheme, start] of [
 
   test(`${server}: a call's timeout can be longer than the client's`, async () => {
     await using q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: 1 });
-    const outlasts = (call: (typeof CALLS)[string]): Promise<void> =>
-      assert.rejects(call(q, { timeoutMs: Infinity, signal: AbortSignal.timeout(150) }), { code: "cancelled" });
-    await Promise.all(Object.values(CALLS).map(outlasts));
+    const outlasts = async ([name, call]: readonly [string, (typeof CALLS)[string]]): Promise<void> => {
+      const pending = call(q, { timeoutMs: Infinity, signal: AbortSignal.timeout(150) });
+      await (name === "lead" ? pending : assert.rejects(pending, { code: "cancelled" }));
+    };
+    await Promise.all(Object.entries(CALLS).map(outlasts));
   });
 
   test(`${server}: calls that give up`, async (t) => {

@@ -11,10 +11,7 @@ test("a candidate at an address where nothing listens can report why it waits", 
     t.test(scheme, async () => {
       const logger = new RecordingLogger();
       const q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: 100, logger });
-      const leading = assert.rejects(
-        q.lead("job", () => {}),
-        { code: "closed" },
-      );
+      const leading = q.lead("job", () => {});
       const states: ConnectionState[] = [];
       q.onState((state) => states.push(state));
       q.onState(() => assert.fail("this listener is removed"))();

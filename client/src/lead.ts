@@ -17,9 +17,23 @@ export const REFUSED_MS = 1000;
 
 /**
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
- * run's result, or throws its error.
+ * run's result, or throws its error. If the caller's signal or `close` ends the campaign without a result, it resolves to undefined.
  */
-export async function lead<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T> {
+export async function lead<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T | undefined> {
+  try {
+    return await campaign(locking, request, work);
+  } catch (err) {
+    const { signal } = locking.wait;
+    if (!hasCode(signal.reason, "closed", "cancelled")) throw err;
+    // Applications do not await an election, so a rejection would crash their shutdown. That goes for any error of the
+    // work, because each library reports an abort in its own way.
+    if (!isAbortOf(signal, err) && !hasCode(err, "closed"))
+      locking.logger.warn({ err }, `the leader of ${request.name} has thrown an error while it stepped down`);
+    return undefined;
+  }
+}
+
+async function campaign<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T> {
   const refusals = new Trouble(locking.logger, `the election ${request.name}`);
   const leading: Term<T> = (leader, holder) => {
     refusals.succeeded();
@@ -43,12 +57,10 @@ export async function lead<T>(locking: Locking, request: LockRequest, work: Term
 
 /** Campaigns once. Returns undefined if the cluster was out of reach, or the leadership was lost. */
 async function elected<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<Settled<T> | undefined> {
-  const { wait, logger } = locking;
+  const { logger } = locking;
   /** The error of `work`, unless it has only obeyed its signal. */
   let err: unknown;
   const term: Term<Settled<T>> = async (leader, holder) => {
-    // From now on, a cancelled call can no longer claim that it has changed nothing.
-    wait.writes = 1;
     const result = await settled(() => work(leader, holder));
     if (result.type === "failed" && !isAbortOf(leader.signal, result.error)) err = result.error;
     return result;

@@ -29,7 +29,7 @@ export interface LockOptions extends CallOptions {
    * otherwise as `unavailable`. It does not limit your function. By default there is no limit.
    */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the wait for the lock, and the call then rejects as `cancelled`. With `lead`, it also aborts the leader's signal. */
+  /** Cancels the wait for the lock, and the call then rejects as `cancelled`. With `lead`, it also aborts the leader's signal, and the call resolves. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Text that other clients can read from the lock's key, such as the holder's address. By default it names this host

@@ -377,17 +377,23 @@ export class Quorate {
    * Takes part in a leader election among all clients that use the same name, and runs `work` each time this client is
    * elected. If the leader loses contact with the cluster, its `signal` aborts before another leader is elected.
    *
-   * The call resolves once `work` returns without having lost the leadership. To step down, abort `options.signal`. The
-   * next leader is elected when `work` has returned.
-   * @throws the error of `work`, or QuorateError `cancelled` or `closed`. An outage, a refusal by the cluster or a lost
-   *   leadership is not an error: the client logs it, and campaigns again.
+   * To leave the election, abort `options.signal` or call {@link close}. Either aborts the leader's signal, and the next leader
+   * is elected when `work` has ended.
+   * @returns The result of `work`, once it returns without having lost the leadership. If this client leaves the election
+   *   without such a result, as a candidate does, the call resolves to undefined.
+   * @throws the error of `work`, unless its signal has aborted: that error is only logged. An outage, a refusal by the cluster
+   *   or a lost leadership is not an error either: the client logs it, and campaigns again.
    * @throws QuorateError `busy` or `unavailable` if this client is not elected for the first time within `timeoutMs`.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
    *   while (!signal.aborted) await sendNextMail();
    * });
    */
-  lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: ExclusiveOptions = {}): Promise<T> {
+  lead<T>(
+    name: string,
+    work: (leader: Lock) => T | Promise<T>,
+    options: ExclusiveOptions = {},
+  ): Promise<T | undefined> {
     return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) =>
       // A leader never finishes by itself, so `close` does not wait before it asks it to stop.
       this.observed(new Trouble(this.logger, `the election ${name}`), () =>

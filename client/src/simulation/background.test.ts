@@ -91,7 +91,7 @@ test("after close has timed out, a leadership is neither handed over nor renewed
     await new Promise((elected) => void q.lead("mailer", () => new Promise(() => elected(true)), { ttlMs: 8500 }));
     const electedAt = Date.now();
     await q.close({ timeoutMs: 100 });
-    const waitedMs = await next.lead("mailer", () => Date.now() - electedAt);
+    const waitedMs = (await next.lead("mailer", () => Date.now() - electedAt))!;
     // The TTL was rounded up to 9 s.
     assert.ok(waitedMs > 8500 && waitedMs < 11_000, `the next leader began after ${waitedMs} ms`);
   }));

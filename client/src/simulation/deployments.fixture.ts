@@ -82,11 +82,9 @@ export async function deploying(context: TestContext): Promise<void> {
     const calls = [
       q.every("cleanup", PERIOD_MS, loudly(job), { ttlMs: TTL_MS }),
       q.lead("mailer", loudly(lead), { ttlMs: TTL_MS }),
-      useLock(),
+      useLock().catch((error: unknown) => hasCode(error, "closed") || assert.ifError(error)),
     ];
-    const ended = Promise.all(
-      calls.map((call) => call.catch((error: unknown) => hasCode(error, "closed") || assert.ifError(error))),
-    );
+    const ended = Promise.all(calls);
     await idle(2500);
     const closing = q.close({ timeoutMs });
     closedAt = performance.now();

@@ -115,13 +115,12 @@ export function testFaults(
       },
       { ttlMs: 2000, signal: stopped.signal },
     );
-    leading.catch(() => {});
     await elected;
     const next = second.lead("job", () => events.push("second leads"));
     await cluster.cut(node);
     await next;
     assert.deepEqual(events, ["first leads", "first stops", "second leads"]);
-    await assert.rejects(leading, { code: "cancelled" });
+    assert.equal(await leading, undefined);
   });
 }
 

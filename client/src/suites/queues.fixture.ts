@@ -17,7 +17,7 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     const q = client();
     await q.put("workers/last", "today");
     await (await q.lease()).put("workers/ada", "busy");
-    const [status] = await q.lead("workers", () => q.locks("workers"), { timeoutMs: 20_000 });
+    const [status] = (await q.lead("workers", () => q.locks("workers"), { timeoutMs: 20_000 }))!;
     assert.deepEqual([status?.holders.length, status?.waiting], [1, 0]);
     const keys = await q.lock("workers", async () => (await q.list({ prefix: "workers" })).map(({ key }) => key));
     assert.deepEqual(keys, ["workers/ada", "workers/last"]);

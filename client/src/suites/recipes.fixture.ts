@@ -259,6 +259,44 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.doesNotMatch(logger.lines.join(), /interrupted|stopped waiting/);
   },
 
+  async "lead resolves when it is closed or cancelled, however its function ends"({ client }) {
+    const ownError = new Error("a library's own way to report an abort");
+    const endings = {
+      returns: ({ signal }: Lock) => once(signal, "abort").then(() => "result"),
+      rethrows: ({ signal }: Lock) => once(signal, "abort").then(() => signal.throwIfAborted()),
+      wraps: ({ signal }: Lock) => pause(600_000, undefined, { signal }),
+      fails: ({ signal }: Lock) => once(signal, "abort").then(() => assert.fail(ownError)),
+    };
+    for (const how of ["drained", "closed", "cancelled"]) {
+      const logger = new RecordingLogger();
+      const q = client({ logger });
+      const stop = new AbortController();
+      let leaders = 0;
+      const lead = (name: string, work: (leader: Lock) => unknown): Promise<unknown> =>
+        q.lead(`${how}-${name}`, (leader) => (leaders++, work(leader)), { signal: stop.signal });
+      const calls = Object.entries(endings).map(([name, work]) => lead(name, work));
+      calls.push(lead("returns", () => "the candidate was elected"));
+      await until(async () => leaders === 4 && (await q.locks(`${how}-returns`))[0]?.waiting === 1);
+      if (how === "cancelled") stop.abort();
+      else void q.close(how === "drained" ? { timeoutMs: 60_000 } : {});
+      assert.deepEqual(await Promise.all(calls), ["result", undefined, undefined, undefined, undefined]);
+      assert.deepEqual(logger.errors, [ownError]);
+    }
+  },
+
+  async "a shutdown rejects none of the calls that an application leaves running"({ address, client }) {
+    for (const options of [{}, { timeoutMs: 60_000 }]) {
+      const logger = new RecordingLogger();
+      const q = client({ logger });
+      await Promise.all([q.live("left/"), q.register("left", "a:80"), q.discover("left"), q.lease()]);
+      const changes = address.startsWith("zookeeper:") ? undefined : await q.watch("left");
+      // These two have not reached the server yet.
+      const calls = [q.lead("left-leader", () => assert.fail()), q.every("left-job", 20, () => assert.fail())];
+      const [change] = await Promise.all([changes?.next(), ...calls, q.close(options)]);
+      assert.deepEqual([change?.value, logger.lines], [undefined, []]);
+    }
+  },
+
   async "a second call of close, without a time, aborts the work that the first is letting finish"({ client }) {
     const q = client();
     await q.lock("impatient", ({ signal }) => {

@@ -121,11 +121,10 @@ export function testRestores(server: string, start: Start): void {
     // The first period of this schedule lasts for thousands of years, so it must run once.
     void q.every("once", 2 ** 48, ({ due }) => daily.push(due));
     const terms: AbortSignal[] = [];
-    const leading = q.lead("boss", ({ signal }) => {
+    void q.lead("boss", ({ signal }) => {
       terms.push(signal);
       return new Promise((resolve) => signal.addEventListener("abort", resolve));
     });
-    leading.catch(() => {});
 
     for (const [change, expected] of [
       [(dataDir: string) => copy(`${dataDir}.backup`, dataDir), [["rate", "backup"]]],

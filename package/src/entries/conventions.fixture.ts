@@ -500,9 +500,11 @@ async function checkOptions(name: string, call: (options: object) => Promise<unk
 
 /** A call that gets no answer ends with its own timeout or signal. If it ignored `timeoutMs`, the late signal would cancel it. */
 async function checkWait(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
+  const aborted = call({ signal: AbortSignal.timeout(20) });
   await Promise.all([
     failsAs(name, call({ timeoutMs: 20, signal: AbortSignal.timeout(9000) }), "unavailable"),
-    failsAs(name, call({ signal: AbortSignal.timeout(20) }), "cancelled"),
+    // An election runs until it is stopped, so that is no failure.
+    name === "lead" ? aborted : failsAs(name, aborted, "cancelled"),
   ]);
 }
 
