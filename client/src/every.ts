@@ -35,7 +35,7 @@ import { Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } fro
 import type { Schedule } from "./schedule.ts";
 import type { LockRequest } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { isAbortOf, REPEAT_MS, Trouble } from "./trouble.ts";
+import { isAbortOf, isClosedError, REPEAT_MS, Trouble } from "./trouble.ts";
 import { lostLock } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -267,6 +267,11 @@ class Scheduler {
         await work({ ...lock, signal, due, missed, previous, lastSucceededDue });
         return signal.aborted ? "interrupted" : "succeeded";
       } catch (err) {
+        // A closing client refuses some calls, such as `lease`, before it aborts the run. That is no fault of the job.
+        if (!signal.aborted && this.leaving.aborted && isClosedError(err)) {
+          this.warnOfInterruption(due, messageOf(err));
+          return "interrupted";
+        }
         // The error must not end the schedule, because the next run may well succeed.
         if (!signal.aborted)
           logger.error({ err, ...facts }, `${subject} has thrown an error; it runs again when it is next due`);

@@ -23,7 +23,8 @@ export interface EndedRun extends StartedRun {
    * - `succeeded`: the function has returned.
    * - `failed`: it has thrown an error.
    * - `timedOut`: it has reached its `maxRunMs`.
-   * - `interrupted`: its process died, or its signal aborted, before it had returned. It may have done any part of its work, or all.
+   * - `interrupted`: its process died, or its signal aborted, before it had returned, or it has thrown because its client was closing.
+   *   It may have done any part of its work, or all.
    */
   readonly outcome: "succeeded" | "failed" | "timedOut" | "interrupted";
   /** How long the run took. It is missing if the instance could not record the end. */

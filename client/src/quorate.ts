@@ -169,9 +169,11 @@ export class Quorate {
   /** Writes and lock calls that are still in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
   private readonly timeoutMs: number;
-  /** Aborts when `close` is called. Nothing new begins from then on. */
+  /** Aborts when `close` is called. No run of a job, term of a leader, lease or watch begins from then on. */
   private readonly closing = new AbortController();
-  /** Aborts when `close` asks the running work to stop, which may be later. */
+  /** Aborts when the calls that were in progress at `close` have ended, or their time is up. No lock is taken from then on. */
+  private readonly drained = new AbortController();
+  /** Aborts when `close` asks the work that is still running to stop. */
   private readonly stopping = new AbortController();
   /** Whether a job pings the servers between its runs, to log an outage early. On PostgreSQL, the pings would be most of its statements. */
   private readonly doJobsPing: boolean;
@@ -191,7 +193,7 @@ export class Quorate {
     this.clock = addresses?.protocol === "memory" ? TEST_CLOCK : REAL_CLOCK;
     this.defaultValue = addresses === undefined ? "" : processName();
     this.doJobsPing = addresses?.protocol !== "postgres";
-    setMaxListeners(0, this.closing.signal, this.stopping.signal);
+    setMaxListeners(0, this.closing.signal, this.drained.signal, this.stopping.signal);
     this.service = service;
     this.writes = new Writes(service);
     this.joins = new Joins(service, timeoutMs);
@@ -327,7 +329,7 @@ export class Quorate {
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
   lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(name, work, options, LOCK_OPTIONS, (locking, request) =>
+    return this.hold(name, work, options, LOCK_OPTIONS, this.drained, (locking, request) =>
       this.runLocked("lock", locking, request, work),
     );
   }
@@ -339,7 +341,7 @@ export class Quorate {
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
   tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<Tried<T>> {
-    return this.hold(name, work, options, LOCK_OPTIONS, (locking, request) =>
+    return this.hold(name, work, options, LOCK_OPTIONS, this.drained, (locking, request) =>
       this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
         const holder = await Holder.acquire(locking, { ...request, ifFree: true });
         return holder ? { isAcquired: true, value: await holder.run(held) } : { isAcquired: false };
@@ -366,7 +368,7 @@ export class Quorate {
     work: (permit: Lock) => T | Promise<T>,
     options: ExclusiveOptions = {},
   ): Promise<T> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) => {
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, this.drained, (locking, request) => {
       if (typeof permits !== "number") throw new TypeError("the second argument must be the number of permits");
       checkWholeNumber("permits", permits, 1);
       return this.runLocked("semaphore", locking, { ...request, permits }, work);
@@ -394,7 +396,7 @@ export class Quorate {
     work: (leader: Lock) => T | Promise<T>,
     options: ExclusiveOptions = {},
   ): Promise<T | undefined> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, request) =>
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, this.closing, (locking, request) =>
       // A leader never finishes by itself, so `close` does not wait before it asks it to stop.
       this.observed(new Trouble(this.logger, `the election ${name}`), () =>
         lead({ ...locking, stop: locking.wait.signal }, request, this.spans.term(work)),
@@ -424,7 +426,7 @@ export class Quorate {
     work: (run: Run) => unknown,
     options: EveryOptions = {},
   ): Promise<void> {
-    return this.hold(name, work, options, EVERY_OPTIONS, async (locking, request) => {
+    return this.hold(name, work, options, EVERY_OPTIONS, this.closing, async (locking, request) => {
       const { repeatInterrupted = false, maxRunMs = Infinity } = options;
       checkFlag("repeatInterrupted", repeatInterrupted);
       checkTimeout(maxRunMs, "maxRunMs");
@@ -552,11 +554,13 @@ export class Quorate {
   }
 
   /**
-   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further lock is taken and no further run
-   * of a job begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the connection.
+   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further run of a job begins. The client
+   * then waits for work that runs under locks and for pending reads and writes, and closes the connection.
    *
-   * With `timeoutMs`, running work may finish: its signal aborts only when a fifth of that time is left, or three seconds if that is
-   * less. Without `timeoutMs`, all signals abort at once, and the client waits for at most its own `timeoutMs`. Such a call also
+   * With `timeoutMs`, the calls in progress may finish, including those that are waiting for a lock. Until they have, further locks can
+   * be taken. The signals of running work abort only when a fifth of that time is left, or three seconds if that is less.
+   *
+   * Without `timeoutMs`, all waits and signals abort at once, and the client waits for at most its own `timeoutMs`. Such a call also
    * aborts the work that an earlier call is letting finish.
    *
    * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires after its
@@ -577,7 +581,7 @@ export class Quorate {
       this.closing.abort(closed());
       this.monitor.close();
     }
-    if (drainMs === 0) this.stopping.abort(this.closing.signal.reason);
+    if (drainMs === 0) for (const stage of [this.drained, this.stopping]) stage.abort(this.closing.signal.reason);
     await this.ended;
   }
 
@@ -631,12 +635,16 @@ export class Quorate {
     return session;
   }
 
-  /** Checks the arguments of a call that takes a lock, and runs it. `close` waits for such a call. */
+  /**
+   * Checks the arguments of a call that takes a lock, and runs it. `close` waits for such a call.
+   * @param until - The stage of `close` from which the call takes no lock any more.
+   */
   private async hold<T>(
     name: string,
     work: unknown,
     options: LockOptions,
     known: Readonly<Record<string, true>>,
+    until: AbortController,
     use: (locking: Locking, request: LockRequest) => Promise<T>,
   ): Promise<T> {
     checkKey(name);
@@ -644,8 +652,8 @@ export class Quorate {
     checkCall(options, known);
     const request = lockRequest(name, options, this.defaultValue);
     const { signal: stop } = this.stopping;
-    this.closing.signal.throwIfAborted();
-    const wait = new Limit(options, { parent: this.closing.signal, lock: name, timers: this.clock.timers });
+    until.signal.throwIfAborted();
+    const wait = new Limit(options, { parent: until.signal, lock: name, timers: this.clock.timers });
     const { service, joins, logger, clock } = this;
     const isDisconnected = (): boolean => this.isDisconnected;
     try {
@@ -685,11 +693,16 @@ export class Quorate {
 
   /** @param drainMs - The part of `timeoutMs` for which running work is left alone. */
   private async end(timeoutMs: number, drainMs: number): Promise<void> {
-    const endMs = performance.now() + timeoutMs;
-    const leftMs = (): number => Math.max(0, endMs - performance.now());
+    const beganMs = performance.now();
+    const leftMs = (ofMs = timeoutMs): number => Math.max(0, beganMs + ofMs - performance.now());
     for (const session of this.leases) void session.end();
-    if (drainMs > 0 && this.running.size > 0) await atMost(drainMs, Promise.allSettled(this.running));
-    this.stopping.abort(this.closing.signal.reason);
+    // First wait for the calls in progress, which may need further locks, and then for the work that has begun meanwhile. If locks
+    // could be taken until nothing runs, a loop of `lock` calls would use up all the time, and its last turn would be cut off.
+    for (const stage of [this.drained, this.stopping]) {
+      const waitMs = leftMs(drainMs);
+      if (waitMs > 0 && this.running.size > 0) await atMost(waitMs, Promise.allSettled(this.running));
+      stage.abort(this.closing.signal.reason);
+    }
     // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
     if (this.running.size > 0 && !(await atMost(leftMs(), Promise.allSettled(this.running)))) {
       const consequence = "its locks are no longer renewed, and will expire";

@@ -55,15 +55,17 @@ export async function deploying(context: TestContext): Promise<void> {
   const instance = async (q: Quorate): Promise<void> => {
     const timeoutMs = pick(undefined, 300, 5000, 5000);
     let closedAt = Infinity;
+    const isEarly = (): boolean => performance.now() + 1 < closedAt + 0.8 * (timeoutMs ?? 0);
     const work = async (checker: Holders, lock: Lock): Promise<void> => {
       checker.begin(lock);
       await checker.work(lock, pick(5, 300, 1200));
-      const isEarly = performance.now() + 1 < closedAt + 0.8 * (timeoutMs ?? 0);
-      assert.ok(!(isEarly && hasCode(lock.signal.reason, "closed")), "close has cut off work that it had time for");
+      assert.ok(!(isEarly() && hasCode(lock.signal.reason, "closed")), "close has cut off work that it had time for");
     };
     const job = async (run: Run): Promise<void> => {
       history.begin(run);
       await work(runners, run);
+      const error = await q.lock("customers", () => {}, { ttlMs: TTL_MS }).catch((reason: unknown) => reason);
+      assert.ok(!(isEarly() && hasCode(error, "closed")), "close has refused a lock to a run that it had time for");
       if (!run.signal.aborted) history.outcomes.set(run.due, "succeeded");
     };
     let leadership: AbortSignal | undefined;
@@ -74,7 +76,7 @@ export async function deploying(context: TestContext): Promise<void> {
     };
     const useLock = async (): Promise<void> => {
       const locked = loudly((lock: Lock) => {
-        assert.equal(closedAt, Infinity, "work under a lock began after close");
+        assert.ok(closedAt === Infinity || timeoutMs !== undefined, "work under a lock began after an abrupt close");
         return work(holders, lock);
       });
       for (; ; await idle(500)) await q.lock("orders", locked, { ttlMs: TTL_MS }).catch(tolerate);

@@ -9,7 +9,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { until } from "@quorate/testkit/wait";
 
-import type { EveryOptions, Lock, Run } from "../index.ts";
+import type { EveryOptions, Lock, Quorate, Run } from "../index.ts";
 import { RecordingLogger } from "./logger.fixture.ts";
 import type { Server, StartServer } from "./servers.fixture.ts";
 
@@ -227,7 +227,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal(holders, 1);
   },
 
-  async "close with a time lets holders and runs finish, but a leader steps down and nothing new begins"({ client }) {
+  async "close with a time lets holders and runs finish, but a leader steps down and no run begins"({ client }) {
     const logger = new RecordingLogger();
     const [q, other] = [client({ logger }), client()];
     const finish = new AbortController();
@@ -244,19 +244,92 @@ const CASES: Readonly<Record<string, Case>> = {
       q.semaphore("drained-pool", 2, work),
       q.every("drained-job", 20, work),
     ];
-    const waiting = assert.rejects(q.lock("drained-lock", work), { code: "closed" });
+    const waiting = q.lock("drained-lock", ({ signal }) => signal.aborted);
     await until(() => working === 4);
     const closing = q.close({ timeoutMs: 60_000 });
-    await Promise.all([waiting, leading, assert.rejects(q.tryLock("drained-late", work), { code: "closed" })]);
+    await Promise.all([
+      leading,
+      ...[q.lead("late", work), q.every("late", 20, work)].map((call) => assert.rejects(call, { code: "closed" })),
+    ]);
     await other.lead("drained-leader", () => {});
     // The end of an `await using` block does not cut the work off either.
     const again = q[Symbol.asyncDispose]();
     finish.abort();
-    assert.deepEqual(await Promise.all([...calls, closing, again]), [false, false, undefined, undefined, undefined]);
+    assert.deepEqual(await Promise.all([waiting, ...calls, closing, again]), [
+      false,
+      false,
+      false,
+      undefined,
+      undefined,
+      undefined,
+    ]);
     assert.deepEqual([working, (await other.list({ prefix: "finished/" })).length], [4, 3]);
     assert.equal((await other.jobs("drained-job"))[0]!.lastRun?.outcome, "succeeded");
     assert.deepEqual(await other.locks({ prefix: "drained-" }), []);
     assert.doesNotMatch(logger.lines.join(), /interrupted|stopped waiting/);
+  },
+
+  async "during close, a run keeps its place in a lock's queue, and takes further locks"({ client }) {
+    const [q, other] = [client(), client()];
+    const billed: string[] = [];
+    const bill = ({ name, signal }: Lock): unknown => signal.aborted || billed.push(name);
+    const work = async (): Promise<void> => {
+      await q.lock("customer-1", bill);
+      await q.tryLock("customer-2", bill);
+      await q.semaphore("customer-3", 2, bill);
+    };
+    const ending = await other.lock("customer-1", async () => {
+      const job = q.every("billing", ONE_PERIOD_MS, work);
+      await until(async () => (await other.locks("customer-1"))[0]?.waiting === 1);
+      return [job, q.close({ timeoutMs: 60_000 })];
+    });
+    await Promise.all(ending);
+    assert.deepEqual(billed, ["customer-1", "customer-2", "customer-3"]);
+    assert.equal((await other.jobs("billing"))[0]!.lastRun?.outcome, "succeeded");
+  },
+
+  async "a loop of lock calls does not prolong close, and its last turn is not cut off"({ client }) {
+    const [q, other] = [client(), client()];
+    const turns: boolean[] = [];
+    const [begun, finish] = [new AbortController(), new AbortController()];
+    const turn = async ({ signal }: Lock): Promise<void> => {
+      begun.abort();
+      await once(finish.signal, "abort");
+      await q.get("none");
+      turns.push(signal.aborted);
+    };
+    const loop = async (): Promise<void> => {
+      for (;;) await q.lock("looping", turn);
+    };
+    const { closing, looping, waiting } = await q.lock("before-close", async () => {
+      const closing = q.close({ timeoutMs: 60_000 });
+      // The loop must not be among the calls in progress.
+      await q.get("none");
+      const looping = assert.rejects(loop(), { code: "closed", outcome: "never" });
+      await once(begun.signal, "abort");
+      return { closing, looping, waiting: assert.rejects(q.lock("looping", turn), { code: "closed" }) };
+    });
+    await waiting;
+    finish.abort();
+    await Promise.all([closing, looping]);
+    assert.deepEqual([turns, await other.locks("looping")], [[false], []]);
+  },
+
+  async "a run that fails because its client is closing is interrupted, and can be repeated"({ client }) {
+    const wrap = (cause: unknown): never => assert.fail(new Error("no lease", { cause }));
+    for (const [name, fail, outcome] of [
+      ["refused", (q: Quorate) => q.lease(), "interrupted"],
+      ["wrapped", (q: Quorate) => q.lease().catch(wrap), "interrupted"],
+      ["own-fault", () => assert.fail("no paper"), "failed"],
+    ] as const) {
+      const logger = new RecordingLogger();
+      const [q, next] = [client({ logger }), client({ logger })];
+      const options = { repeatInterrupted: true };
+      await q.every(name, ONE_PERIOD_MS, () => (void q.close({ timeoutMs: 60_000 }), fail(q)), options);
+      assert.equal((await next.jobs(name))[0]!.lastRun?.outcome, outcome);
+      assert.match(logger.lines.join("\n"), outcome === "failed" ? /^error: .*$/ : /^warn: .* was interrupted: .*$/);
+      if (outcome === "interrupted") await next.every(name, ONE_PERIOD_MS, () => void next.close(), options);
+    }
   },
 
   async "lead resolves when it is closed or cancelled, however its function ends"({ client }) {
@@ -299,11 +372,13 @@ const CASES: Readonly<Record<string, Case>> = {
 
   async "a second call of close, without a time, aborts the work that the first is letting finish"({ client }) {
     const q = client();
-    await q.lock("impatient", ({ signal }) => {
-      void q.close({ timeoutMs: 60_000 });
+    await q.lock("impatient", async ({ signal }) => {
+      void q.close({ timeoutMs: 600_000 });
+      const waiting = q.lock("impatient", () => {});
       assert.ok(!signal.aborted);
       void q.close();
       assert.ok(signal.aborted);
+      await assert.rejects(waiting, { code: "closed" });
     });
   },
 
