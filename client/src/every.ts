@@ -370,7 +370,7 @@ class Scheduler {
     if (this.listing === "done") return;
     const { name } = this.request;
     const key = listKey(name);
-    const entry: ListedJob = { name, schedule: this.job.schedule.given, since: this.joinedAt };
+    const entry: ListedJob = { version: 1, name, schedule: this.job.schedule.given, since: this.joinedAt };
     const enter = async (tx: Transaction): Promise<void> => {
       const text = JSON.stringify(entry);
       const beforeSince = text.slice(0, text.lastIndexOf(":"));

@@ -51,6 +51,9 @@ export interface JobRecord extends Partial<StartedRun> {
   readonly succeededDue?: number | undefined;
 }
 
+/** What an error says about a key whose format has a version that this release does not know. */
+export const LATER_RELEASE = "was written by a later release: upgrade Quorate on this instance";
+
 export function recordKey(name: string): string {
   return `${name}.schedule/last-run`;
 }
@@ -103,7 +106,7 @@ export function parseRecord(name: string, text: string | undefined): JobRecord |
     const hasFields =
       Number.isSafeInteger(run.due) && Number.isSafeInteger(run.missed) && typeof run.state === "string";
     // Do not advise deleting such a record, because the upgraded instances could then repeat a run.
-    if ((run.version ?? 1) !== 1) problem = "was written by a later release: upgrade Quorate on this instance";
+    if ((run.version ?? 1) !== 1) problem = LATER_RELEASE;
     else if (hasFields) return run;
   } catch {
     // The text is not a JSON object, which is reported like any other wrong value.

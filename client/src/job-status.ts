@@ -13,6 +13,7 @@ import {
   firstDue,
   isUnfinished,
   type JobRecord,
+  LATER_RELEASE,
   parseRecord,
   recordKey,
   type StartedRun,
@@ -40,6 +41,8 @@ export interface JobStatus {
 
 /** A job's entry in the list, which is stored as JSON. */
 export interface ListedJob extends Pick<JobStatus, "name" | "schedule"> {
+  /** The version of the format, which is 1 if it is missing. A later release may add fields, and raises this if it changes the meaning of one. */
+  readonly version?: number;
   /** When the first instance with this schedule started. */
   readonly since: number;
 }
@@ -58,7 +61,7 @@ export function listKey(name: string): string {
 
 /**
  * Describes the job that an entry of the list names.
- * @throws QuorateError `refused` if the entry or the job's record is damaged, or an error of `source`.
+ * @throws QuorateError `refused` if the entry or the job's record is damaged or has a later format, or an error of `source`.
  */
 export async function jobStatus(key: string, entry: string, source: JobSource): Promise<JobStatus> {
   const { name, schedule, since, times } = await parseEntry(key, entry);
@@ -85,14 +88,16 @@ export function scheduleText(schedule: JobStatus["schedule"]): string {
 }
 
 async function parseEntry(key: string, entry: string) {
+  let problem = "does not describe a scheduled job: delete it";
   try {
     const job: ListedJob = JSON.parse(entry);
-    if (key === listKey(job.name) && Number.isFinite(job.since))
+    if ((job.version ?? 1) !== 1) problem = LATER_RELEASE;
+    else if (key === listKey(job.name) && Number.isFinite(job.since))
       return { ...job, times: await readSchedule(job.schedule) };
   } catch {
-    // Whatever is wrong with the entry, the remedy is the same.
+    // Whatever else is wrong with the entry, the remedy is the same.
   }
-  throw new QuorateError("refused", `${key} does not describe a scheduled job: delete it`);
+  throw new QuorateError("refused", `${key} ${problem}`);
 }
 
 /** Reads a job's record, and marks a run whose instance has died. Otherwise that would go unnoticed while no instance is running. */

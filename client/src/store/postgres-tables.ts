@@ -465,6 +465,6 @@ const ENTRANCE = [
 export const CLIENT_TABLES: Tables = {
   part: "client",
   schema: SCHEMA,
-  version: 1,
+  version: 2,
   statements: [...TABLES, ...KEYS, ...LOCKS, ...ENTRANCE],
 };

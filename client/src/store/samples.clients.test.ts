@@ -1,7 +1,7 @@
 /** This build must keep working on the tables that an earlier one has left, with their functions, keys, locks and jobs. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { restoreTables } from "@quorate/testkit/stored-tables";
 
@@ -32,9 +32,12 @@ async function fill(address: string): Promise<void> {
   await q.close({ timeoutMs: 0 });
 }
 
-test("the client works on the stored sample of version 1 of its tables", async (t) => {
-  const { address, client } = await start(t);
-  await restoreTables({ tables: CLIENT_TABLES, version: 1, url: address, fill: () => fill(address) });
+for (const version of [1, 2])
+  test(`the client works on the stored sample of version ${version} of its tables`, (t) => checkSample(t, version));
+
+async function checkSample(t: TestContext, version: number): Promise<void> {
+  const { address, client, sql } = await start(t);
+  await restoreTables({ tables: CLIENT_TABLES, version, url: address, fill: () => fill(address) });
   const q = client({ logger: new RecordingLogger() });
   const [bytes] = await q.list("bytes");
   assert.deepEqual(
@@ -65,4 +68,5 @@ test("the client works on the stored sample of version 1 of its tables", async (
     (resolve) => void q.every("finished", 20, resolve, SHORT),
   );
   assert.deepEqual([previous?.instance, lastSucceededDue], ["web-2", previous?.due]);
-});
+  assert.equal(await sql(`SELECT ${CLIENT_TABLES.schema}.version()`), CLIENT_TABLES.version);
+}

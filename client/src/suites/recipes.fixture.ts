@@ -468,6 +468,19 @@ const CASES: Readonly<Record<string, Case>> = {
     );
   },
 
+  async "a job's entry in the list has a version, and jobs does not guess at a later one"({ client }) {
+    const q = client();
+    const [key, stop] = ["quorate.jobs/listed", new AbortController()];
+    await client({ logger: new RecordingLogger() }).every("listed", 1000, () => stop.abort(), { signal: stop.signal });
+    const entry: object = JSON.parse((await q.get(key))!);
+    assert.deepEqual({ ...entry, since: 0 }, { version: 1, name: "listed", schedule: 1000, since: 0 });
+    await q.put(key, JSON.stringify({ ...entry, owner: "a field of a later release" }));
+    assert.equal((await q.jobs("listed"))[0]?.schedule, 1000);
+    await q.put(key, JSON.stringify({ ...entry, version: 2 }));
+    await assert.rejects(q.jobs("listed"), { code: "refused", message: /later release: upgrade Quorate/ });
+    await q.delete(key);
+  },
+
   async "a job accepts the record of a later release"({ client }) {
     const q = client();
     await q.put("later.schedule/last-run", '{ "host": "web-1", "state": "ended", "missed": 0, "due": 1000 }');
