@@ -113,6 +113,68 @@ test("close aborts running work when a fifth of its time is left, or three secon
     );
   }));
 
+test("an interrupted run is repeated soon after its lock has expired, and not only at the next due time", () =>
+  simulate(CALM, async ({ cluster, host }) => {
+    const options = { repeatInterrupted: true, ttlMs: 3000 };
+    const runner = host("a", () => cluster.connect().every("report", 60_000, () => pause(30_000), options));
+    await pause(5000);
+    await using q = cluster.connect();
+    const repeated = new Promise<Run>((resolve) => void q.every("report", 60_000, resolve, options));
+    await pause(5000);
+    runner.crash();
+    assert.deepEqual([(await repeated).due, Date.now() < ORIGIN + 20_000], [ORIGIN, true]);
+  }));
+
+test("a run that ends after it has lost its lock leaves the record of the next run alone", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const logger = new RecordingLogger();
+    await using slow = cluster.connect({ logger });
+    await using q = cluster.connect({ logger });
+    const stop = new AbortController();
+    const job = slow.every("report", 10_000, () => pause(12_000), { value: "slow", signal: stop.signal });
+    await pause(3000);
+    stop.abort();
+    await q.breakLock("report");
+    void q.every("report", 10_000, () => {}, { value: "next" });
+    await job;
+    const [{ lastRun } = assert.fail()] = await q.jobs("report");
+    assert.deepEqual([lastRun?.due, lastRun?.instance, lastRun?.outcome], [ORIGIN + 10_000, "next", "succeeded"]);
+  }));
+
+test("a job takes turns with an earlier release, whose records have no outcome", () =>
+  simulate(CALM, async ({ cluster }) => {
+    await using q = cluster.connect({ logger: new RecordingLogger() });
+    const key = "report.schedule/last-run";
+    const second = (time: number | undefined): number | undefined => time && (time - ORIGIN) / 1000;
+    const runs: unknown[] = [];
+    /** The earlier release knows only these fields, and drops all others when it claims a run. */
+    const runAsEarlier = async (dueSecond: number, state: "ended" | "claimed"): Promise<void> => {
+      const due = ORIGIN + 1000 * dueSecond;
+      await pause(due - 500 - Date.now());
+      await q.lock("report", async (lock) => {
+        await pause(due - Date.now());
+        const { version, due: lastDue, missed, state: lastState } = JSON.parse((await q.get(key))!);
+        assert.deepEqual([version ?? 1, lastDue, missed, lastState], [1, due - 10_000, 0, "ended"]);
+        const record = { due, missed: 0, state: "claimed", id: `earlier-${due}` };
+        await lock.put(key, JSON.stringify(record));
+        await pause(3000);
+        await lock.put(key, JSON.stringify({ ...record, state }));
+      });
+    };
+    void q.every("report", 10_000, ({ due, missed, previous, lastSucceededDue }) =>
+      runs.push([second(due), missed, second(previous?.due), previous?.outcome, second(lastSucceededDue)]),
+    );
+    await runAsEarlier(20, "ended");
+    await runAsEarlier(40, "claimed");
+    await pause(20_000);
+    assert.deepEqual(runs.slice(1), [
+      [10, 0, 0, "succeeded", 0],
+      [30, 0, undefined, undefined, undefined],
+      [50, 0, 40, "interrupted", undefined],
+      [60, 0, 50, "succeeded", 50],
+    ]);
+  }));
+
 test("the death of an instance that is not running a job does not delay that job", () =>
   simulate({ ...CALM, seeds: 5 }, async ({ cluster, host }) => {
     const dues: number[] = [];

@@ -7,12 +7,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "@quorate/testkit/wait";
 
 import { fence, hold, isFree, session, sharedPostgres, untilWaiting } from "./postgres.fixture.ts";
+import { BROKEN_HINT } from "./store.ts";
 
 const LOST = { code: "QR001", message: "the lock jöb is lost" };
 const SHORT = { ttlMs: 3000 };
+const direct = sharedPostgres();
 
 for (const [way, start] of [
-  ["directly", sharedPostgres()],
+  ["directly", direct],
   ["through PgBouncer", sharedPostgres(true)],
 ] as const) {
   test(`${way}: fence fails for a lock that was released or broken, and for a caller that only waits`, async (t) => {
@@ -81,3 +83,24 @@ for (const [way, start] of [
     await client().lock("jöb", () => assert.rejects(db.query("COMMIT")));
   });
 }
+
+test("no notification grants a lock while the former holder's fenced transaction is open", async (t) => {
+  const { address, client, sql } = await direct(t);
+  const [q, other, db, listener] = [client(), client(), await session(t, address), await session(t, address)];
+  const lock = await hold(t, q, "jöb");
+  await db.query("BEGIN");
+  await fence(db, lock);
+  let hasBegun = false;
+  const next = other.lock("jöb", () => (hasBegun = true));
+  await untilWaiting(other, "jöb", 1);
+  const hints: unknown[] = [];
+  await listener.on("notification", ({ payload }) => hints.push(payload)).query("LISTEN quorate_client");
+  await lock.release();
+  // Notifications arrive in the order of their commits, so this one comes after those of the release.
+  await sql("NOTIFY quorate_client, 'last'");
+  await until(() => hints.includes("last"));
+  await other.locks("jöb");
+  assert.deepEqual([new Set(hints), hasBegun], [new Set([BROKEN_HINT, "last"]), false]);
+  await db.query("COMMIT");
+  await next;
+});

@@ -17,7 +17,7 @@ const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 
 /** The variables of the project's own build, tests and benchmarks. New ones should begin with `TEST_` or `BENCH_`. */
 const OF_TESTS =
-  /^((TEST|BENCH|BANK|FUZZ)_\w+|CLONE|CONFIRMATIONS|DIAGRAMS|EXECUTION_APIS|GOLDEN|LIST_RUNS|PEERS|SAMPLES|SCREENSHOTS|SECRETS_MB|SEEDS|STATE_MB|TRACES|TRANSCRIPTS)$/;
+  /^((TEST|BENCH|BANK|FUZZ)_\w+|CLONE|CONFIRMATIONS|DIAGRAMS|EXECUTION_APIS|GOLDEN|LIST_RUNS|PEERS_DIR|SAMPLES|SCREENSHOTS|SECRETS_MB|SEEDS|STATE_MB|TRACES|TRANSCRIPTS)$/;
 
 /** The key under which a process keeps the names that it has warned about. It is global, because each bundle has its own copy of this file. */
 const WARNED = Symbol.for("quorate.warnedVariables");
