@@ -56,6 +56,7 @@ const ROWS = {
     kind: "clients",
     only: [
       "/mariadb.",
+      "/mariadb-endings.",
       "/mariadb-refusals.",
       "/participants/contention.",
       "/participants/deadlocks.",

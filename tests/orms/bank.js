@@ -16,15 +16,11 @@ import { fromDrizzle, fromKnex, OutcomeUnknown, Transactions } from "quorate/tra
 const WORKERS = 4;
 const { participants, accountCount } = JSON.parse(process.argv[2]);
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
-const { checking, savings, loans } = participants;
 const transactions = new Transactions({
   retry: true,
-  participants: {
-    savings: withDrizzle(savings),
-    loans: { url: loans, orm: fromKnex(knex({ client: "mysql2", connection: loans, log: { warn() {} } })) },
-    // This PostgreSQL cannot prepare, so it must be the last.
-    checking: withDrizzle(checking),
-  },
+  participants: Object.fromEntries(
+    Object.entries(participants).map(([name, url]) => [name, name === "loans" ? withKnex(url) : withDrizzle(url)]),
+  ),
   logger: {
     debug() {},
     info: ({ type, outcome }) => type === "settled" && print({ recovered: outcome }),
@@ -35,6 +31,10 @@ const transactions = new Transactions({
 
 const accounts = pgTable("accounts", { id: integer(), balance: integer() });
 const entries = pgTable("entries", { transfer: text(), amount: integer() });
+
+function withKnex(url) {
+  return { url, orm: fromKnex(knex({ client: "mysql2", connection: url, log: { warn() {} } })) };
+}
 
 function withDrizzle(url) {
   const db = drizzle(url);

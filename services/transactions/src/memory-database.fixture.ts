@@ -14,9 +14,9 @@ export class MemoryDatabase {
   /** Whether the answers to commits are lost. */
   losesAnswers = false;
 
-  begin = async (): Promise<Branch> => ({
+  begin = async (tx: TxId): Promise<Branch> => ({
     prepare: () => Promise.reject(new Error("it can only decide")),
-    commit: async (markers, tx) => {
+    commit: async (markers) => {
       if ((await this.beforeCommit()) === false) return "unknown";
       this.commit(tx, markers);
       return this.losesAnswers ? "unknown" : "committed";

@@ -20,7 +20,7 @@ for (const decider of isPlain ? NAMES : ["orders"]) {
   test(`with ${decider} deciding, each transfer ends in both databases or in neither`, async () => {
     open({});
     const requests = Number((await transfer(0, decider)).stdout);
-    if (isPlain) assert.equal(requests, IS_MYSQL ? 11 : decider === "orders" ? 7 : 8);
+    if (isPlain) assert.equal(requests, (IS_MYSQL ? 11 : 7) + (decider === "stock" ? 1 : 0));
     for (let request = 1; request <= requests; request++) {
       const kills = ["before", "after"].map((moment, index) => transfer(2 * request + index, decider, moment, request));
       await Promise.all(kills.map((kill) => assert.rejects(kill, { signal: "SIGKILL" })));

@@ -116,6 +116,20 @@ const FOR_ALL = {
     }
     await assertItems([]);
   },
+  async "a statement that commits by itself in the last database is reported at once"({ run, both, stock }) {
+    let isRefused;
+    const work = async (tx) => {
+      await both(tx, 1);
+      await stock.raw(tx.stock, "DROP TABLE IF EXISTS missing");
+      isRefused = await stock.insert(tx.stock, 2).then(
+        () => false,
+        () => true,
+      );
+    };
+    await assert.rejects(run(work), { code: "participant", outcome: "unknown" });
+    assert.ok(isRefused);
+    await assertItems([], [1]);
+  },
   async "more callers than connections each look for their order and insert it, in one attempt"({ run, both, stock }) {
     let calls = 0;
     const place = async (tx, id) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import type { Program } from "@quorate/testkit/programs";
@@ -21,8 +21,12 @@ const BURST = 20;
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
 
-test("a bank with two ORMs keeps its sum while its copies and databases are killed", async (t) => {
-  const bank = new OrmBank();
+test("a bank with two ORMs keeps its sum while its copies and databases are killed, with PostgreSQL last", (t) =>
+  killAndAudit(t, new OrmBank(["savings", "loans", "checking"])));
+
+test("it also keeps its sum with MariaDB last", (t) => killAndAudit(t, new OrmBank(["checking", "savings", "loans"])));
+
+async function killAndAudit(t: TestContext, bank: OrmBank): Promise<void> {
   t.after(() => bank.close());
   await bank.open();
   const copies = await Promise.all([bank.startCopy(), bank.startCopy()]);
@@ -79,7 +83,7 @@ test("a bank with two ORMs keeps its sum while its copies and databases are kill
   const { tx } = bank.lines.findLast(({ outcome }) => outcome === "committed")!;
   assert.match(await bank.administer("show", tx!), /committed .* done/);
   assert.match(await bank.administer("resolve", tx!), /committed .* done/);
-});
+}
 
 function commitsOf(copies: readonly Program[]): number {
   return copies.flatMap(({ stdout }) => stdout.match(/"outcome":"committed"/g) ?? []).length;

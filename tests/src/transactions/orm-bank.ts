@@ -39,20 +39,26 @@ export class OrmBank {
     savings: new PostgresServer(),
     loans: new MariaDbServer(),
   };
-  private readonly participants = Object.fromEntries(
-    Object.entries(this.servers).map(([name, server]) => [name, addressOf(server)]),
-  );
+  private readonly participants: Readonly<Record<string, string>>;
+  private readonly last: Database;
   private readonly project = new OrmProject();
   private readonly copies: Program[] = [];
+
+  /** @param order - The order of the application's `participants`. */
+  constructor(order: readonly Database[]) {
+    this.participants = Object.fromEntries(order.map((name) => [name, addressOf(this.servers[name])]));
+    this.last = order.at(-1)!;
+  }
 
   async open(): Promise<void> {
     await Promise.all((["checking", "savings", "loans"] as const).map((place) => this.startServer(place)));
     await this.everywhere(...TABLES);
   }
 
-  /** Starts a database. `checking` runs with PostgreSQL's default, in which prepared transactions are disabled. */
+  /** Starts a database. MariaDB has a binary log. If a PostgreSQL is last, it has the default of no prepared transactions. */
   startServer(place: Database): Promise<void> {
-    return this.servers[place].start(place === "checking" ? ["max_prepared_transactions=0"] : []);
+    if (place === "loans") return this.servers.loans.start(["--log-bin=log", "--server-id=1", "--sync-binlog=1"]);
+    return this.servers[place].start(place === this.last ? ["max_prepared_transactions=0"] : []);
   }
 
   async startCopy(): Promise<Program> {
@@ -109,6 +115,7 @@ export class OrmBank {
     } finally {
       await transactions.close();
     }
+    assert.deepEqual(await rowsAt(this.servers.loans, "XA RECOVER"), []);
     await this.everywhere("SELECT id FROM accounts FOR UPDATE NOWAIT");
   }
 

@@ -17,14 +17,7 @@ test("the deciding branch takes its claim only if the prepares are slow", () => 
     const branch = { prepare: () => prepared, commit: () => {}, claim: () => Future.of(void claims++) };
     // The casts are safe because a prepare uses nothing else.
     const branches = new Map(["orders", "stock"].map((name) => [name, Future.of(branch as unknown as ResourceBranch)]));
-    const attempt = {
-      id: instance.newTx("1"),
-      hasKey: false,
-      decidedBy: "orders",
-      databases: [],
-      deadlineMs: 9000,
-      branches,
-    };
+    const attempt = { id: instance.newTx("1"), decidedBy: "orders", databases: [], deadlineMs: 9000, branches };
     start(new Commit(attempt, { timers: instance } as unknown as CommitDriver).prepare());
     instance.pass(prepareMs);
     prepared.resolve();
@@ -41,7 +34,7 @@ test("the last database commits first, and each of the others only when the one 
   const branchAt = (name: string) => ({ prepare: () => Future.of(undefined), commit: ask(name), settle: ask(name) });
   // The casts are safe because a commit without faults uses nothing else.
   const branches = new Map(databases.map((name) => [name, Future.of(branchAt(name) as unknown as ResourceBranch)]));
-  const attempt = { id: instance.newTx("1"), hasKey: false, decidedBy: "c", databases, deadlineMs: 9000, branches };
+  const attempt = { id: instance.newTx("1"), decidedBy: "c", databases, deadlineMs: 9000, branches };
   const commit = new Commit(attempt, { timers: instance } as unknown as CommitDriver);
   start(commit.prepare());
   start(commit.decide());

@@ -3,8 +3,8 @@
  * (its parts at each participant), requests the decision, and applies the outcome. If the client fails in between,
  * recovery finishes the branches.
  *
- * The decision is made by a database, the _decider_. It is the only participant, or else the last of the transaction's
- * databases. Once all other branches are prepared, the decider commits its own branch in one phase.
+ * The decision is made by a database, the _decider_. It is the last of the transaction's databases.
+ * Once all other branches are prepared, the decider commits its own branch in one phase.
  * Every branch writes a _marker row_ that is visible only if the branch commits, so the decider's marker row records
  * the decision.
  *
@@ -26,12 +26,7 @@ import { Timeout, type Timers, withDeadline } from "./timers.ts";
 /** One attempt at a transaction. */
 export interface Attempt {
   readonly id: TxId;
-  /** Whether the transaction stores an idempotency key. */
-  readonly hasKey: boolean;
-  /**
-   * The database whose own commit decides the transaction. If the transaction turns out to use only one database, that
-   * database may decide instead.
-   */
+  /** The database whose own commit decides the transaction. */
   readonly decidedBy: string;
   /** The databases that the application works in, with the outermost first. */
   readonly databases: readonly string[];
@@ -53,8 +48,6 @@ export interface CommitDriver {
    * there, because the database must still commit something to record the decision.
    */
   begin(decider: string): Reply<ResourceBranch>;
-  /** Returns the id of a database's ledger (see names.ts), if it is known. */
-  ledgerOf(name: string): string | undefined;
 }
 
 export type Ending =
@@ -103,8 +96,6 @@ export class Commit {
   private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Reply<void>>();
-  /** The database whose commit decides the transaction. It is undefined if there is no branch to commit. */
-  private decider: string | undefined;
 
   constructor(attempt: Attempt, driver: CommitDriver) {
     this.attempt = attempt;
@@ -117,13 +108,16 @@ export class Commit {
    * @throws the first error of a branch, or Timeout
    */
   *prepare(): Task<void> {
-    const { deadlineMs } = this.attempt;
-    this.decider = yield* this.chooseDecider();
-    for (const [name, branch] of this.branches) {
-      if (name !== this.decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
+    const { decidedBy: decider, deadlineMs } = this.attempt;
+    const { branches, driver } = this;
+    if (branches.size > 0 && !branches.has(decider)) {
+      branches.set(decider, driver.begin(decider));
+      yield* withDeadline(driver.timers, deadlineMs, wait(branches.get(decider)));
     }
-    const { decider, driver } = this;
-    if (decider === undefined || this.prepares.size === 0) return;
+    for (const [name, branch] of branches) {
+      if (name !== decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
+    }
+    if (this.prepares.size === 0) return;
     const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
     let claimed: Reply<void> | undefined;
     const cancel = driver.timers.after(CLAIM_MS, () => void (claimed = start(this.claim(decider))));
@@ -140,8 +134,8 @@ export class Commit {
    * @throws the deciding database's error, if it has not committed
    */
   *decide(): Task<Ending> {
-    if (this.decider === undefined) return { type: "committed", tx: this.attempt.id, pending: [] };
-    return yield* this.decideAt(this.decider);
+    if (this.branches.size === 0) return { type: "committed", tx: this.attempt.id, pending: [] };
+    return yield* this.decideAt(this.attempt.decidedBy);
   }
 
   /** Rolls back all branches of a transaction that cannot commit. */
@@ -150,26 +144,6 @@ export class Commit {
     // Some branches could not be rolled back. Record the abort, so that recovery need not wait for the deadline to roll
     // them back.
     if (pending.some((name) => name !== this.attempt.decidedBy)) start(this.recordAbort());
-  }
-
-  private *chooseDecider(): Task<string | undefined> {
-    const { hasKey, decidedBy, deadlineMs } = this.attempt;
-    const { branches, driver } = this;
-    // If only one database takes part, its own commit can be the decision. But that changes the transaction's name,
-    // which says who decides. So it is not done with an idempotency key, because the key is stored with the original
-    // name.
-    const [only] = branches.size === 1 && !hasKey ? branches.keys() : [];
-    if (only !== undefined && (yield* this.canDecide(only))) return only;
-    if (branches.size === 0) return undefined;
-    if (!branches.has(decidedBy)) {
-      branches.set(decidedBy, driver.begin(decidedBy));
-      yield* withDeadline(driver.timers, deadlineMs, wait(branches.get(decidedBy)));
-    }
-    return decidedBy;
-  }
-
-  private *canDecide(name: string): Task<boolean> {
-    return (yield* wait(this.branches.get(name)!)).commit !== undefined;
   }
 
   /**
@@ -196,7 +170,7 @@ export class Commit {
   }
 
   private *decideAt(decider: string): Task<Ending> {
-    const id = this.idAt(decider);
+    const { id } = this.attempt;
     const tx = branchId(id, decider);
     const branch = yield* wait(this.branches.get(decider)!);
     // Along with its decision, the deciding database commits one row for each other participant, so that `quorate tx
@@ -205,7 +179,7 @@ export class Commit {
     let answer: "committed" | "unknown" = "unknown";
     try {
       const endMs = this.deadlineOf("commit");
-      answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers, id)));
+      answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers)));
     } catch (error) {
       if (!(error instanceof Timeout)) {
         this.failedAt = decider;
@@ -220,16 +194,6 @@ export class Commit {
     if (outcome !== "aborted") return this.leaveToRecovery(tx);
     yield* this.abort();
     return { type: "aborted", tx };
-  }
-
-  /**
-   * Returns the name that the transaction has if the database `decider` decides it. The name says which ledger
-   * holds the decision.
-   */
-  private idAt(decider: string): TxId {
-    const { id, decidedBy } = this.attempt;
-    const ledger = decider === decidedBy ? undefined : this.driver.ledgerOf(decider);
-    return ledger === undefined ? id : id.replace(`q.${parseTxId(id)!.ledger}.`, `q.${ledger}.`);
   }
 
   /** Finds out the outcome after the deciding database's answer to the commit was lost. */
@@ -253,7 +217,7 @@ export class Commit {
    */
   private *settle(outcome: Outcome): Task<readonly string[]> {
     const open = new Map(this.branches);
-    if (outcome === "committed") open.delete(this.decider ?? "");
+    if (outcome === "committed") open.delete(this.attempt.decidedBy);
     if (open.size === 0) return [];
     const nested = outcome === "committed" ? this.attempt.databases.filter((name) => open.has(name)) : [];
     const others = [...open.keys()].filter((name) => !nested.includes(name));

@@ -86,10 +86,9 @@ export interface ResourceBranch {
    * {@link Resource.decide} then.
    *
    * @param markers - Names of further marker rows that are committed with the decision.
-   * @param tx - The name of the transaction in its own marker row. It may have begun under another one.
    * @throws if nothing was committed
    */
-  commit?(markers: readonly string[], tx: TxId): Reply<"committed" | "unknown">;
+  commit?(markers: readonly string[]): Reply<"committed" | "unknown">;
   /**
    * Commits or aborts the branch. An abort is also possible before the branch is prepared.
    * @throws if the branch may not have ended; recovery finishes it then

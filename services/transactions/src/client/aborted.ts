@@ -56,6 +56,12 @@ export class OutcomeUnknown extends QuorateError {
   }
 }
 
+/** Returns the error for a run in which one of the application's statements has ended an ordinary transaction. */
+export function earlyCommit(participant: string, cause: unknown): QuorateError {
+  const text = `${participant}: a statement such as CREATE TABLE, TRUNCATE or BEGIN has ended its transaction, so the run's writes there may be committed, while the other databases have rolled back: check those writes, and move the statement out of the run`;
+  return new QuorateError("participant", text, "unknown", { cause });
+}
+
 /** Returns the error for a transaction that is used after its work has ended. */
 export function ended(): QuorateError {
   return new QuorateError("refused", `the transaction has ended: await each call within run(); ${HOOK_ADVICE}`);

@@ -110,7 +110,7 @@ test("copies that start at once write atomically to MariaDB and a PostgreSQL wit
   await assert.rejects(open(t, { m: b, plain: a }).outcome(results[0]!.tx), /none of these databases/);
 });
 
-test("the last of a run's databases decides, whatever their settings, unless only one has written", async (t) => {
+test("the last of a run's databases decides, whatever their settings, and whichever have written", async (t) => {
   const decider = async (participants: Record<string, string>, work: ReturnType<typeof insertInto>) => {
     const transactions = open(t, participants);
     const { tx } = await transactions.commit(work, {
@@ -126,7 +126,9 @@ test("the last of a run's databases decides, whatever their settings, unless onl
   assert.equal(await decider({ a, m, unused: plain }, insertInto("a", "m")), "m");
   assert.equal(await decider({ m, b, absent }, insertInto("m", "b")), "b");
   assert.equal(await decider({ a, m, plain }, insertInto("a", "m")), "plain");
-  assert.equal(await decider({ plain, m }, insertInto("plain")), "plain");
+  assert.equal(await decider({ m, plain }, insertInto("m")), "plain");
+  assert.equal(await decider({ plain, unused: m }, insertInto("plain")), "plain");
+  await assert.rejects(decider({ plain, m }, insertInto("plain")), /plain: prepared transactions are off/);
 });
 
 test("only the last database can use NOTIFY or a temporary table, and the others' error names both remedies", async (t) => {
@@ -151,7 +153,7 @@ test("a PostgreSQL without prepared transactions causes one warning, unless it i
   ] as const) {
     const warnings: object[] = [];
     const transactions = open(t, participants, { logger: collecting(warnings) });
-    for (const name of ["plain", "m"]) await transactions.run(insertInto(name));
+    for (const name of ["plain", "m"]) await transactions.run(insertInto(name), { using: [name] });
     assert.deepEqual(
       warnings,
       Array.from({ length: expected }, () => ({ participant: "plain" })),

@@ -136,11 +136,6 @@ export class Coordinator {
     }
   }
 
-  /** Returns the ids that the ledgers of the transaction's databases have now. */
-  ledgersOf(tx: Transaction): ReadonlyMap<string, string | undefined> {
-    return new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
-  }
-
   /** Returns whether an error means that a database was replaced. It is then checked again before its next use. */
   forgetAfter(error: unknown, participant: string | undefined): boolean {
     return participant !== undefined && this.directory.forgetAfter(error, participant);

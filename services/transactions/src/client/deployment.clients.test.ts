@@ -49,8 +49,8 @@ async function prepare(t: TestContext, decider: "a" | "m") {
   }
   const refuse = () => assert.fail("a database decides");
   const commit = new Commit(
-    { id, hasKey: false, decidedBy: decider, databases: [], deadlineMs: performance.now() + HOUR_MS, branches },
-    { timers: systemTimers, participants, begin: refuse, ledgerOf: refuse },
+    { id, decidedBy: decider, databases: [], deadlineMs: performance.now() + HOUR_MS, branches },
+    { timers: systemTimers, participants, begin: refuse },
   );
   // The prepares last until the deciding branch has taken its claim, as those of a slow client do.
   const observer = directory.connect(1, true);

@@ -19,8 +19,7 @@ const END_MS = 5000;
 /**
  * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
  *
- * @param decider - The database that stores the decision if other participants must prepare.
- * @param hasKey - Whether the run has an idempotency key. The key's row names `decider`, which must therefore decide.
+ * @param decider - The database that stores the decision if any participant has written.
  * @param removed - Receives the removed branches, for {@link endReadOnly}.
  * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
  * @returns The remaining branches, as replies that have already arrived.
@@ -29,7 +28,6 @@ const END_MS = 5000;
 export async function removeReadOnly(
   branches: Map<string, Promise<Branch>>,
   decider: string | undefined,
-  hasKey: boolean,
   removed: Branch[],
   hasFailed: () => boolean,
 ): Promise<ReadonlyMap<string, Reply<Branch>>> {
@@ -42,8 +40,7 @@ export async function removeReadOnly(
   const remaining = new Map<string, Reply<Branch>>();
   if (hasFailed()) return remaining;
   const votes = all.map(({ name, branch }, index) => ({ name, branch, vote: answers[index] }));
-  const writers = votes.filter(({ vote }) => vote === "written");
-  const needsDecider = hasKey || writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
+  const needsDecider = answers.includes("written");
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) {

@@ -14,7 +14,16 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
-import { Deadlock, explained, HOOK_ADVICE, LostCommit, OutcomeUnknown, ownFailure, wasRefused } from "./aborted.ts";
+import {
+  Deadlock,
+  earlyCommit,
+  explained,
+  HOOK_ADVICE,
+  LostCommit,
+  OutcomeUnknown,
+  ownFailure,
+  wasRefused,
+} from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordinator, Plan } from "./coordinator.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
@@ -190,6 +199,9 @@ export class Run<T> {
         stop.check();
         return (key === "" ? undefined : await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
+        // Any other error would tell the caller that nothing is committed, and a retry would repeat the committed writes.
+        const split = progress.tx?.enlistments.find(({ branch }) => branch?.mayHaveCommitted);
+        if (split !== undefined) throw earlyCommit(split.name, error);
         const { signal } = stop;
         signal.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
@@ -299,23 +311,16 @@ export class Run<T> {
     if (added !== undefined) await added;
     tx.checkOpen();
     tx.endWork();
-    const hasKey = this.plan.key !== "";
-    progress.writers = await removeReadOnly(tx.branches, tx.decider, hasKey, progress.readOnly, () => tx.hasAborted);
+    progress.writers = await removeReadOnly(tx.branches, tx.decider, progress.readOnly, () => tx.hasAborted);
     return value;
   }
 
   private newCommit(tx: Transaction, branches: Attempt["branches"] = tx.branches): Commit {
     const { timers, coordinator } = this.context;
-    const { key, deadlineMs } = this.plan;
-    const ledgers = coordinator.ledgersOf(tx);
+    const { deadlineMs } = this.plan;
     return new Commit(
-      { id: tx.id, decidedBy: tx.decider, databases: this.databases, hasKey: key !== "", deadlineMs, branches },
-      {
-        timers,
-        participants: coordinator.participants,
-        begin: (name) => tx.begin(name),
-        ledgerOf: (name) => ledgers.get(name),
-      },
+      { id: tx.id, decidedBy: tx.decider, databases: this.databases, deadlineMs, branches },
+      { timers, participants: coordinator.participants, begin: (name) => tx.begin(name) },
     );
   }
 

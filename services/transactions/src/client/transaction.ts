@@ -36,10 +36,7 @@ export type DistributedTransaction<
 };
 
 interface TransactionCalls {
-  /**
-   * The name of this attempt, for `Transactions.visible`. The name of the commit may differ, because it also says which
-   * database has decided.
-   */
+  /** The name of this attempt, for `Transactions.visible`. The name of its commit also ends with the deciding database. */
   readonly id: TxId;
   /**
    * The part of the transaction at the service of this name.
@@ -120,7 +117,7 @@ const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 /** @internal */
 export class Transaction<T = unknown> {
   readonly id: TxId;
-  /** The database that stores the commit decision if there are several participants. */
+  /** The database that stores the commit decision. */
   readonly decider: string;
   readonly job: Job<T>;
   readonly limits: BranchLimits;

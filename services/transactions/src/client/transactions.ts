@@ -153,7 +153,8 @@ export class Transactions<Participants extends Addresses = Addresses> {
    * @throws `OutcomeUnknown` if the deciding database stopped answering during the commit. Then the transaction may
    *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing was
    *   committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`, or
-   *   `unavailable` after `timeoutMs`.
+   *   `unavailable` after `timeoutMs`. The one exception is a statement that commits by itself in a MariaDB or MySQL that
+   *   is the last database, such as `TRUNCATE`. The error then has the `outcome` `unknown`.
    * @example
    * await transactions.run(async ({ shop, stock }) => {
    *   await shop.insert(orders).values({ item: "lamp" });

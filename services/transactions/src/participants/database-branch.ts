@@ -69,6 +69,8 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   patienceMs = 100;
   /** Whether the branch has ended, and has left its connection fit for the pool's next user. */
   isReusable = false;
+  /** Whether one of the application's statements has ended the transaction, and so may have committed a part of the run. */
+  mayHaveCommitted = false;
   /** Is called once when the branch no longer needs its connection. */
   onEnd: (() => void) | undefined;
   protected readonly options: Options;

@@ -66,7 +66,7 @@ async function claimed(id: string, decider: "orders" | "stock"): Promise<Branch>
 
 /** Commits the decision of a transaction with one other participant, as its client would. */
 async function decide(branch: Branch, id: string, decider: string, other: string): Promise<void> {
-  assert.equal(await branch.commit!([branchId(branchId(id, other), decider)], id), "committed");
+  assert.equal(await branch.commit!([branchId(branchId(id, other), decider)]), "committed");
 }
 
 for (const [decider, other] of [

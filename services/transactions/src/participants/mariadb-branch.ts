@@ -1,12 +1,20 @@
 /**
  * A branch of a transaction in MariaDB or MySQL. These servers have no settings that end with a transaction. So the branch
  * saves those that it changes in user variables, and restores them at its end.
+ *
+ * A branch that prepares is an XA transaction. The deciding branch is an ordinary one, because a MariaDB with a binary log
+ * brings an acknowledged `XA COMMIT … ONE PHASE` back from a crash as prepared. Unlike XA, an ordinary transaction does not
+ * refuse the statements that end it, so the deciding branch has two guards:
+ *
+ * - Autocommit is off. So if the server rolls the transaction back, the statements queued behind that commit nothing.
+ * - It begins with a savepoint, and decides only if that still exists. Nothing can prevent an implicit commit, as by
+ *   `CREATE TABLE`, but the run then reports it, and the other databases roll back.
  */
 
 import { randomUUID } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { branchId } from "@quorate/commit/ledger";
+import { branchId, parseTxId } from "@quorate/commit/ledger";
 import { isError } from "@quorate/kernel";
 
 import {
@@ -29,6 +37,13 @@ const INTERRUPTED = new Set([1053, 1180, 1317, 1401, 1927, 1969]);
 const ROLLED_BACK = ["ER_LOCK_DEADLOCK", "ER_CHECKREAD"];
 /** The numbers of the errors for a deadlock, and for one of user locks in MySQL. */
 const DEADLOCKS = new Set([1213, 3058]);
+/** The error number for a savepoint that does not exist. */
+const NO_SAVEPOINT = 1305;
+const CHECK_SAVEPOINT = "RELEASE SAVEPOINT quorate_branch";
+/** Overrides the session's `completion_type`, with which an ordinary transaction's end may begin the next one. */
+const FOR_GOOD = "AND NO CHAIN NO RELEASE";
+/** The bit of the server's status that is set while a transaction is open. */
+const IN_TRANSACTION = 1;
 /** Each branch holds a user lock that is named after its session, so that others can wait for it. */
 const OWN_LOCK = "concat('quorate ', connection_id())";
 
@@ -37,6 +52,8 @@ export interface MariaDbSession {
   readonly isMariaDb: boolean;
   /** Whether the server fails a transaction that locks a row which has changed since its snapshot, as MariaDB 11.6 does. */
   readonly checksSnapshots: boolean;
+  /** Whether a lock wait that times out rolls back the whole transaction. */
+  readonly rollsBackOnTimeout: boolean;
   readonly database: string;
 }
 
@@ -50,6 +67,10 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   private readonly xid = xid(this.options.tx, this.options.participant);
+  /** A transaction's name has the suffix of its deciding database everywhere but in that database. */
+  private readonly decides = parseTxId(this.options.tx)?.decider === undefined;
+  /** Whether the savepoint of a deciding branch has yet to be checked. */
+  private hasSavepoint = false;
   /** The session takes a user lock of this name, by which mariadb-cancel.ts finds it. */
   private readonly sessionLock = randomUUID();
   /** The statement that takes back our settings and user locks. */
@@ -60,8 +81,8 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   async begin(sql: string): Promise<void> {
     const { limits, checksSnapshots, schema } = this.options;
     const settings = {
-      // Without autocommit, our check after the commit would leave a transaction open.
-      autocommit: "1",
+      // After an XA transaction, our check of the commit needs autocommit, or it would leave a transaction open.
+      autocommit: this.decides ? "0" : "1",
       // The server closes the session of a client that hangs, and rolls back its branch unless it is prepared.
       wait_timeout: `CAST(least(@@wait_timeout, ${seconds(limits.idleMs)}) AS UNSIGNED)`,
       innodb_lock_wait_timeout: `CAST(least(@@innodb_lock_wait_timeout, ${seconds(limits.lockMs)}) AS UNSIGNED)`,
@@ -79,7 +100,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       Boolean,
     );
     if (modes.length > 0) await this.working().send(`SET TRANSACTION ${modes.join()}`);
-    for (const request of this.together(set, `XA START ${this.xid}`)) await this.working().send(request);
+    const start = this.decides ? ["START TRANSACTION", "SAVEPOINT quorate_branch"] : [`XA START ${this.xid}`];
+    for (const request of this.together(set, ...start)) await this.working().send(request);
+    this.hasSavepoint = this.decides;
     if (/CONSISTENT SNAPSHOT/i.test(sql)) await this.working().send(`SELECT 1 FROM ${schema}.identity`);
   }
 
@@ -91,7 +114,13 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   override onResult(error: unknown, result?: unknown): void {
     super.onResult(error);
     this.hasWritten ||= Object(result).affectedRows > 0;
-    if (isError(error) && hasCause(error, ...ROLLED_BACK)) this.failure ??= error;
+    const isTimeout = this.options.rollsBackOnTimeout && hasCause(error, "ER_LOCK_WAIT_TIMEOUT");
+    if (isError(error) && (isTimeout || hasCause(error, ...ROLLED_BACK))) this.failure ??= error;
+    // The status reveals most implicit commits at once, before further writes, and before a lost connection can hide them.
+    // The driver `mysql2` reports it with each result. `mariadb` keeps only the latest, which may be a later statement's.
+    const latest = this.link.isBusy ? undefined : Object(this.link.real.info).status;
+    const status: number = Object(result).serverStatus ?? latest ?? IN_TRANSACTION;
+    if (this.hasSavepoint && !error && (status & IN_TRANSACTION) === 0) this.onEarlyEnd();
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
@@ -144,19 +173,22 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   async prepare(): Promise<void> {
     const { tx, participant } = this.options;
-    await this.end("follows", [branchId(tx, participant)], `XA PREPARE ${this.xid}`);
+    await this.end(
+      this.marking("follows", [branchId(tx, participant)]),
+      `XA END ${this.xid}`,
+      `XA PREPARE ${this.xid}`,
+    );
     this.isPrepared = true;
   }
 
-  async commit(markers: readonly string[] = [], tx: TxId = this.options.tx): Promise<"committed" | "unknown"> {
+  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
     const link = this.working();
+    const mark = this.marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
+    this.hasSavepoint = false;
     try {
-      await this.end(
-        "decides",
-        [branchId(tx, this.options.participant), ...markers],
-        `XA COMMIT ${this.xid} ONE PHASE`,
-      );
+      await this.end(CHECK_SAVEPOINT, mark, `COMMIT ${FOR_GOOD}`);
     } catch (error) {
+      if (Object(error).errno === NO_SAVEPOINT) throw this.onEarlyEnd();
       if (isServerError(error) && !INTERRUPTED.has(Object(error).errno)) throw error;
       return "unknown";
     }
@@ -181,14 +213,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   protected async finish(outcome: Outcome): Promise<void> {
     const { link, tx, participant, schema, isMariaDb } = this.options;
+    if (!this.isPrepared) return this.rollBack();
     const isCommit = outcome === "committed";
     const end = `${endOf(outcome)} ${this.xid}`;
-    if (!this.isPrepared) {
-      // `XA END` fails if the server chose the branch as a deadlock victim. The branch then only needs its rollback.
-      await link.send(`XA END ${this.xid}`).catch(() => {});
-      await link.send(isCommit ? `${end} ONE PHASE` : end);
-      return void (await link.send(this.restore));
-    }
     // A MariaDB session that has lost its branch answers OK and commits nothing. Only the marker row shows that.
     const check = `IF NOT EXISTS (SELECT 1 FROM ${schema}.branches WHERE branch = '${branchId(tx, participant)}') THEN
       SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'the server answered OK and committed nothing'; END IF`;
@@ -200,16 +227,39 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     return this.options.cancelSession(this.sessionLock);
   }
 
+  /** Ends a branch that is not prepared. If its run has committed, the branch has written nothing, so nothing is lost. */
+  private async rollBack(): Promise<void> {
+    const { link } = this;
+    if (this.hasSavepoint && this.isUsed) {
+      this.hasSavepoint = false;
+      await link.send(CHECK_SAVEPOINT).catch((error) => Object(error).errno === NO_SAVEPOINT && this.onEarlyEnd());
+    }
+    // `XA END` fails if the server chose the branch as a deadlock victim. The branch then only needs its rollback.
+    if (!this.decides) await link.send(`XA END ${this.xid}`).catch(() => {});
+    await link.send(this.decides ? `ROLLBACK ${FOR_GOOD}` : `XA ROLLBACK ${this.xid}`);
+    await link.send(this.restore);
+  }
+
+  /** Fails a deciding branch whose transaction has ended too early. Unless an error explains that, it may have committed. */
+  private onEarlyEnd(): Error {
+    this.mayHaveCommitted ||= this.failure === undefined;
+    return (this.failure ??= this.error("a statement has ended the transaction"));
+  }
+
+  /** Returns the statement that inserts the marker rows, which later prove that the branch committed. */
+  private marking(state: "follows" | "decides", markers: readonly string[]): string {
+    const rows = markers.map((name) => `('${name}', '${state}')`);
+    return `INSERT INTO ${this.options.schema}.branches (branch, state) VALUES ${rows.join(", ")}`;
+  }
+
   /**
-   * Inserts the marker rows, which later prove that the branch committed, and runs `statement`, which prepares or commits it.
+   * Runs the statements that prepare or commit the branch, up to the first that fails.
    * @throws the driver's error
    */
-  private async end(state: "follows" | "decides", markers: readonly string[], statement: string): Promise<void> {
-    const { participant, schema } = this.options;
-    const rows = markers.map((name) => `('${name}', '${state}')`);
-    const insert = `INSERT INTO ${schema}.branches (branch, state) VALUES ${rows.join(", ")}`;
+  private async end(...statements: readonly string[]): Promise<void> {
+    const { participant } = this.options;
     try {
-      for (const request of this.together(insert, `XA END ${this.xid}`, statement)) await this.working().send(request);
+      for (const request of this.together(...statements)) await this.working().send(request);
     } catch (error) {
       this.onResult(error);
       // Change only the message. `commit` needs the error's number to recognise that nothing was committed.

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { messageOf } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
-import { newTx } from "../observer.fixture.ts";
+import { newId, newTx } from "../observer.fixture.ts";
 import {
   admin,
   countItems,
@@ -56,14 +56,18 @@ test("the name of an open or prepared branch is refused, and that branch still c
 });
 
 test("a branch with the name of a committed one can neither prepare nor commit", async (t) => {
-  const tx = newTx();
-  await (await prepared(tx)).settle("committed");
-  for (const end of ["prepare", "commit"] as const) {
+  const [followed, decided] = [newTx(), newId()];
+  await (await prepared(followed)).settle("committed");
+  await (await participant.begin(decided, limits)).commit();
+  for (const [end, tx] of [
+    ["prepare", followed],
+    ["commit", decided],
+  ] as const) {
     const second = await participant.begin(tx, limits);
     t.after(() => second.abandon());
     await second.write("INSERT INTO items VALUES ('chair', 1)");
     await assert.rejects(second[end](), { message: ENDED });
     await second.settle("aborted");
   }
-  assert.deepEqual([await countItems(), [...(await participant.committed([tx]))]], [1, [tx]]);
+  assert.deepEqual([await countItems(), [...(await participant.committed([followed]))]], [1, [followed]]);
 });

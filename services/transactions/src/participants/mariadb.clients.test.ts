@@ -201,16 +201,6 @@ test("outcomes and recovery do not depend on the server's default for autocommit
   assert.equal(await countItems(), 0);
 });
 
-test("no statement of the application commits its branch alone", async () => {
-  for (const text of ["/* a library */ COMMIT", "COMMIT AND CHAIN", "BEGIN", "CREATE TABLE other (id int)"]) {
-    const work = transactions.run(({ stock }) =>
-      stock.query("INSERT INTO items VALUES ('lamp', 1)").then(() => stock.query(text)),
-    );
-    await assert.rejects(work, { code: "ER_XAER_RMFAIL" });
-  }
-  assert.equal(await countItems(), 0);
-});
-
 test("a cancellation does not trust the session's ID", async () => {
   // Without its lock, the session looks like a stranger that has the same ID on another server.
   const branch = await participant.begin(newTx(), { lockMs: 1000, idleMs: 60_000 });

@@ -17,8 +17,8 @@ function commitWith(start: string, errno: number): Promise<string> {
 
 test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {
   const [duringCommit, rolledBack, lostSocket] = [1401, 1402, 45_009];
-  for (const errno of [duringCommit, lostSocket]) assert.equal(await commitWith("XA COMMIT", errno), "unknown");
-  await assert.rejects(commitWith("XA COMMIT", rolledBack), { errno: rolledBack });
+  for (const errno of [duringCommit, lostSocket]) assert.equal(await commitWith("COMMIT", errno), "unknown");
+  await assert.rejects(commitWith("COMMIT", rolledBack), { errno: rolledBack });
 });
 
 test("a commit stands even if the session's settings cannot be restored", async () => {

@@ -1,5 +1,5 @@
 /**
- * MariaDB or MySQL as a participant, through XA. All tables must use InnoDB. Two quirks of MariaDB shape this code.
+ * MariaDB or MySQL as a participant, which prepares through XA. All tables must use InnoDB. Two quirks of MariaDB shape this code.
  *
  * While the session that prepared a branch is open, other sessions cannot end the branch: they are told that it does
  * not exist. So that error does not prove that the branch has ended. Only the list of prepared branches and the marker
@@ -362,9 +362,9 @@ export class MariaDbParticipant implements Participant, Database {
   private async describe(link: Link): Promise<MariaDbSession> {
     const { name, identity } = this;
     const [row = []] = await link
-      .rows(`SELECT (${this.identityQuery}), version(), database(), @@autocommit`)
+      .rows(`SELECT (${this.identityQuery}), version(), database(), @@autocommit, @@innodb_rollback_on_timeout`)
       .catch((error: unknown) => (hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error)));
-    const [found, version = "", database = "", autocommit] = row;
+    const [found, version = "", database = "", autocommit, onTimeout] = row;
     if (identity !== undefined && found !== identity) {
       // The pool is not to blame if the database at our own address was replaced too.
       checkIdentity({ name, identity }, (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity);
@@ -372,7 +372,12 @@ export class MariaDbParticipant implements Participant, Database {
     }
     const [check] = await link.rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'");
     if (autocommit === "0") await link.send("COMMIT");
-    return { isMariaDb: version.includes("MariaDB"), checksSnapshots: check?.[1] === "ON", database };
+    return {
+      isMariaDb: version.includes("MariaDB"),
+      checksSnapshots: check?.[1] === "ON",
+      rollsBackOnTimeout: onTimeout === "1",
+      database,
+    };
   }
 
   /**

@@ -1,6 +1,6 @@
 /** A branch of a transaction in PostgreSQL. All settings that it makes are local, and so end with the transaction. */
 
-import type { Outcome, TxId } from "@quorate/commit";
+import type { Outcome } from "@quorate/commit";
 import { branchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
@@ -33,7 +33,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000
 const IN_FAILED_TRANSACTION = "25P02";
 
 export const PREPARED_OFF =
-  "prepared transactions are off, so it can commit with other participants only as the last database: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
+  "prepared transactions are off, so it can write only as the last database that a run is using: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {
@@ -137,8 +137,8 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     if (this.isOnlyLocal) throw this.error("the wait for the standby was cancelled");
   }
 
-  async commit(markers: readonly string[] = [], tx: TxId = this.options.tx): Promise<"committed" | "unknown"> {
-    const mark = marking("decides", [branchId(tx, this.options.participant), ...markers]);
+  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+    const mark = marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
     try {
       // Deferred triggers may take so long that recovery sees the prepared branches, and must know that we are alive. And a
       // decision for other branches must be on disk before those commit.

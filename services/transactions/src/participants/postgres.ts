@@ -3,7 +3,7 @@
  * database, which decides.
  *
  * Each branch inserts a marker row into `quorate_tx.branches` as part of its own transaction. So the row is visible if and
- * only if the branch has committed, even if an administrator ended it. If the branch is its transaction's only one, the
+ * only if the branch has committed, even if an administrator ended it. In the deciding database, the
  * row is the commit decision.
  */
 

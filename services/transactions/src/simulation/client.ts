@@ -17,9 +17,9 @@ import {
 
 import type { Checker } from "./checker.ts";
 import { checkError, connectAll, type Models } from "./instance.ts";
-import { type Deliver, ledgerOf, ORIGIN_MS } from "./world.ts";
+import { type Deliver, ORIGIN_MS } from "./world.ts";
 
-export interface Plan extends Pick<Attempt, "id" | "hasKey" | "decidedBy"> {
+export interface Plan extends Pick<Attempt, "id" | "decidedBy"> {
   readonly participants: readonly string[];
   readonly timeoutMs: number;
 }
@@ -107,7 +107,7 @@ export class SimulatedClient {
     const branches = new Map(participants.map((name) => [name, begin(name)]));
     const commit = new code.Commit(
       { ...plan, databases: participants, deadlineMs, branches },
-      { ...this.driver, begin, ledgerOf },
+      { ...this.driver, begin },
     );
     try {
       yield* commit.prepare();

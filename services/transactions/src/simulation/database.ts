@@ -79,10 +79,10 @@ export class ModelDatabase {
   begin(deliver: Deliver, tx: TxId): ResourceBranch {
     const { crashes, rows, world } = this;
     const call = (execute: () => Reply<void>) => this.call(deliver, crashes, tx, execute);
-    const end = (name: TxId, write: () => Reply<void>) =>
-      call(() => (rows.latest(name) !== undefined || world.fault(30) ? refusal(REFUSED) : write()));
-    const decide = (markers: readonly string[], own: TxId): Reply<void> => {
-      const names = [own, ...markers.map((marker) => parseBranchId(marker)!.tx)];
+    const end = (write: () => Reply<void>) =>
+      call(() => (rows.latest(tx) !== undefined || world.fault(30) ? refusal(REFUSED) : write()));
+    const decide = (markers: readonly string[]): Reply<void> => {
+      const names = [tx, ...markers.map((marker) => parseBranchId(marker)!.tx)];
       return rows.write(names, "decides", () => this.checker.committedDurably(tx, this.name));
     };
     let isOpen = true;
@@ -98,8 +98,8 @@ export class ModelDatabase {
     };
     return {
       claim: () => call(() => Future.of(void (isOpen && this.claims.add(tx)))),
-      prepare: () => end(tx, () => rows.write([tx], "prepared")),
-      commit: (markers, own) => start(answerToCommit(end(own, () => closing(decide(markers, own))))),
+      prepare: () => end(() => rows.write([tx], "prepared")),
+      commit: (markers) => start(answerToCommit(end(() => closing(decide(markers))))),
       settle: (outcome) => call(() => closing(this.settle(tx, outcome))),
       abandon: close,
     };

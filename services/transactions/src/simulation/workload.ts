@@ -92,15 +92,11 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     const { world, nowMs } = this;
     const timeoutMs = world.pick([100, 1000, 2000]);
     const errorMs = world.fault(8) ? world.pick([-world.suspendedMs, -3000, 3000, 600_000]) : 0;
-    const nameAt = (database: string): TxId =>
-      txIdOf({ ledger: ledgerOf(database), deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
     const decidedBy = world.pick(DATABASES);
     const participants = world.fault(3) ? [world.pick(DATABASES)] : DATABASES;
-    // With an idempotency key, the chosen database decides even if it has no work.
-    const hasKey = world.fault(2);
-    const decider = participants.length === 1 && !hasKey ? participants[0]! : decidedBy;
-    this.names.push(branchId(nameAt(decider), decider));
-    return { id: nameAt(decidedBy), timeoutMs, participants, hasKey, decidedBy };
+    const id = txIdOf({ ledger: ledgerOf(decidedBy), deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
+    this.names.push(branchId(id, decidedBy));
+    return { id, timeoutMs, participants, decidedBy };
   }
 
   /**

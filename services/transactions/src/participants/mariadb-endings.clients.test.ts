@@ -1,0 +1,155 @@
+/** Statements and errors that end a transaction of MariaDB or MySQL in the middle of a run. */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { addressOf, PooledClient, query } from "../enlist/pools.fixture.ts";
+import { newId } from "../observer.fixture.ts";
+import {
+  admin,
+  alice,
+  connectAdmin,
+  countItems,
+  limits,
+  participant,
+  prepared,
+  rows,
+  server,
+  transactions,
+  withOneConnection,
+} from "./mariadb.fixture.ts";
+
+const LAMP = "INSERT INTO items VALUES ('lamp', 1)";
+/** The last two fail, but only after their implicit commit. */
+const ENDINGS = [
+  "/* a library */ COMMIT",
+  "COMMIT AND CHAIN",
+  "BEGIN",
+  "CREATE TABLE IF NOT EXISTS other (id int)",
+  "CREATE TABLE items (id int)",
+  "TRUNCATE missing",
+];
+const EARLY = { code: "participant", outcome: "unknown", message: /^stock: .* writes there may be committed/ };
+
+/** Returns a client in which `stock` is not the last database. */
+function withStockFirst(t: TestContext): PooledClient {
+  const client = new PooledClient({
+    stock: addressOf(server),
+    last: addressOf(server).replace("3306/bank", "3306/last"),
+  });
+  t.after(() => client.close());
+  return client;
+}
+
+test("a database that is not last refuses every statement that would commit its branch alone", async (t) => {
+  await admin.query("CREATE DATABASE last");
+  await admin.query("GRANT ALL ON last.* TO bank");
+  const client = withStockFirst(t);
+  for (const text of ENDINGS) {
+    const work = client.run((tx) => query(tx, "stock", LAMP).then(() => query(tx, "stock", text)));
+    await assert.rejects(work, { code: "ER_XAER_RMFAIL" });
+  }
+  assert.equal(await countItems(), 0);
+});
+
+test("in the last database such a statement is reported, is never retried, and nothing after it commits", async () => {
+  for (const text of ENDINGS) {
+    for (const isThrowing of [false, true]) {
+      let attempts = 0;
+      const work = transactions.run(async ({ stock, http }) => {
+        attempts++;
+        await http("alice").add(-1);
+        await stock.query(LAMP);
+        await stock.query(text).catch(() => {});
+        await stock.query("INSERT INTO items VALUES ('chair', 1)").catch(() => {});
+        if (isThrowing) throw new RangeError("sold out");
+      });
+      await assert.rejects(work, EARLY);
+      const names = (await rows("SELECT name FROM items")).map(({ name }) => name);
+      assert.deepEqual([attempts, names, alice.balance, alice.prepared.size], [1, ["lamp"], 100, 0], text);
+      await admin.query("DELETE FROM items");
+    }
+  }
+});
+
+test("after an implicit commit that the server's status shows, further statements are refused", async () => {
+  const work = transactions.run(async ({ stock }) => {
+    await stock.query("CREATE TABLE IF NOT EXISTS other (id int)");
+    await stock.query(LAMP);
+    await stock.query("DROP TABLE other");
+  });
+  await assert.rejects(work, EARLY);
+  assert.equal(await countItems(), 0);
+});
+
+test("a statement that was already queued behind a deadlock's victim commits nothing", async () => {
+  await admin.query("INSERT INTO items VALUES ('a', 0), ('b', 0)");
+  let locked = 0;
+  const both = (first: string, second: string) =>
+    transactions.run(
+      async ({ stock }) => {
+        const update = (name: string) => stock.query(`UPDATE items SET count = count + 1 WHERE name = '${name}'`);
+        await update(first);
+        locked++;
+        await until("both rows are locked", () => locked >= 2);
+        await Promise.allSettled([update(second), stock.query(`INSERT INTO items VALUES ('after ${first}', 1)`)]);
+      },
+      { retry: false },
+    );
+  const results = await Promise.allSettled([both("a", "b"), both("b", "a")]);
+  const reasons = results.flatMap((result) => (result.status === "rejected" ? String(result.reason) : []));
+  assert.match(reasons.join(), /Deadlock found/);
+  assert.deepEqual([reasons.length, await countItems()], [1, 3]);
+});
+
+test("the session's completion_type leaves no transaction open, and autocommit is on again", async (t) => {
+  await admin.query("SET GLOBAL completion_type = 'CHAIN'");
+  t.after(() => admin.query("SET GLOBAL completion_type = 'NO_CHAIN'"));
+  const single = withOneConnection(t);
+  for (const end of ["commit", "rollback"]) {
+    const branch = await single.begin(newId(), limits);
+    await (end === "commit" ? branch.commit() : branch.settle("aborted"));
+    await branch.link.send(`INSERT INTO items VALUES ('${end}', 1)`);
+    assert.equal((await rows(`SELECT 1 FROM items WHERE name = '${end}'`)).length, 1);
+  }
+});
+
+test("a lock timeout that rolls back the whole transaction is not taken for a commit, even if it is ignored", async () => {
+  await admin.end();
+  await server.stop();
+  await server.start(["--innodb-rollback-on-timeout"]);
+  await connectAdmin();
+  await admin.query("BEGIN");
+  await admin.query(LAMP);
+  const work = transactions.run(
+    async ({ stock }) => {
+      await stock.query("INSERT INTO items VALUES ('chair', 1)");
+      await stock.query("SET innodb_lock_wait_timeout = 1");
+      await stock.query(LAMP).catch(() => {});
+      await stock.query("INSERT INTO items VALUES ('table', 1)");
+    },
+    { retry: false },
+  );
+  await assert.rejects(work, /Lock wait timeout/);
+  await admin.query("ROLLBACK");
+  assert.equal(await countItems(), 0);
+});
+
+test("with a binary log, every acknowledged commit survives a crash, and leaves nothing prepared", async () => {
+  const crash = async (): Promise<void> => {
+    admin.destroy();
+    await server.kill();
+    await server.start(["--log-bin=log", "--server-id=1", "--sync-binlog=1"]);
+    await connectAdmin();
+  };
+  await crash();
+  await transactions.run(({ stock }) => stock.query("INSERT INTO items VALUES ('decided', 1)"));
+  await crash();
+  assert.deepEqual([await countItems(), await rows("XA RECOVER")], [1, []]);
+  await until("the dead connections are gone", () => participant.inDoubt());
+  await (await prepared(`${newId()}.memory`)).settle("committed");
+  await crash();
+  assert.deepEqual([await countItems(), await rows("XA RECOVER")], [2, []]);
+});
