@@ -43,6 +43,7 @@ declare -A recipes=(
   [mariadb-oldest]="mariadb_from_debian_suite bullseye"
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
+  [mysql-client]="from_conda mysql-client=8.4" # For the advice on dumps.
   [mysql-newest]="from_conda mysql-server=9.6"
   [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"

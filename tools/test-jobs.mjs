@@ -65,6 +65,7 @@ const ROWS = {
       "/participants/samples.",
       "/participants/old-markers.",
       "/client/deployment.",
+      "/transactions/dumps.",
       "/orm-bank.",
       "/orms.",
     ],

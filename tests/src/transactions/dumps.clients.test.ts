@@ -8,6 +8,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { peerFile } from "@quorate/testkit/peers/installed";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
@@ -15,13 +16,24 @@ import mysql from "mysql2/promise";
 import pg from "pg";
 import { fromMysql2, fromPg, Transactions } from "quorate/transactions";
 
-import { blockWith, exampleOf } from "../package/documented-code.ts";
-import { addressOf } from "./sql.ts";
+import { blockWith } from "../package/documented-code.ts";
+import { addressOf, rowsAt } from "./sql.ts";
 
 const GUIDE = "docs/guides/transactions.md";
-const ORDINARY = exampleOf("Dumps and change feeds", GUIDE);
+const { isMySql } = MariaDbServer;
+/** What differs between the servers. MySQL gets GTIDs, because its dump then takes a global lock unless told otherwise. */
+const DIALECT = isMySql
+  ? {
+      client: "mysql",
+      reset: "RESET BINARY LOGS AND GTIDS",
+      settings: ["--gtid-mode=ON", "--enforce-gtid-consistency"],
+    }
+  : { client: "mariadb", reset: "RESET MASTER", settings: [] };
+const ADVISED = blockWith(isMySql ? "--dump-replica=2" : "--master-data=2", GUIDE);
 const DUMPS = 3;
 const [postgres, source, target] = [new PostgresServer(), new MariaDbServer(), new MariaDbServer()];
+/** The guide has MySQL dumped on a replica. */
+const dumped = isMySql ? new MariaDbServer() : source;
 const STOCK_URL = addressOf({ url: source.adminUrl.replace("/bank", "/shop"), password: source.password });
 const [ordersPool, stockPool] = [new pg.Pool({ connectionString: addressOf(postgres) }), mysql.createPool(STOCK_URL)];
 const orders = { url: addressOf(postgres), orm: fromPg(ordersPool) };
@@ -29,11 +41,9 @@ const stock = { url: STOCK_URL, orm: fromMysql2(stockPool) };
 let lastId = 0;
 
 before(async () => {
-  await Promise.all([
-    postgres.start(),
-    source.start(["--log-bin=log", "--server-id=1", "--sync-binlog=1"]),
-    target.start(),
-  ]);
+  const logging = (id: number) => ["--log-bin=log", `--server-id=${id}`, "--sync-binlog=1", ...DIALECT.settings];
+  const servers = [...new Set([source, target, dumped])];
+  await Promise.all([postgres.start(), ...servers.map((server, index) => server.start(logging(index + 1)))]);
   // The slow trigger keeps a branch in MariaDB prepared for most of its run. It also fails each tenth run at its commit.
   await ordersPool.query(`CREATE TABLE orders (id int);
     CREATE FUNCTION verify() RETURNS trigger LANGUAGE plpgsql AS
@@ -43,85 +53,170 @@ before(async () => {
 
 after(async () => {
   await Promise.all([ordersPool.end(), stockPool.end()]);
-  await Promise.all([postgres.remove(), source.remove(), target.remove()]);
+  await Promise.all([postgres.remove(), ...Array.from(new Set([source, target, dumped]), (each) => each.remove())]);
 });
 
-/** Returns a function that runs a script in a folder of its own, where MariaDB's programs reach `server`. */
+/** Returns a function that runs a script in a folder of its own, where the database's programs reach `server`. */
 function shellFor(t: TestContext, server: MariaDbServer): (script: string) => Promise<string> {
   const cwd = temporaryDirectory(t);
   const options = `[client]\nhost=${new URL(server.url).hostname}\nport=3306\nuser=admin\npassword=${server.password}\n`;
   fs.writeFileSync(path.join(cwd, ".my.cnf"), options);
-  const env = { ...process.env, HOME: cwd };
+  const PATH = (isMySql ? `${peerFile("mysql-client", "env/bin")}:` : "") + process.env["PATH"];
+  const env = { ...process.env, PATH, HOME: cwd };
   return async (script) => (await promisify(execFile)("bash", ["-c", script], { cwd, env, maxBuffer: 2 ** 28 })).stdout;
 }
 
-/** Takes dumps under load. Resolves to the number of sales that each restore lacks, the binary log, and the warnings. */
-async function dumpAndRestore(
-  t: TestContext,
-  participants: { orders: typeof orders; stock: typeof stock },
-  script: string,
-) {
-  const [atSource, atTarget] = [shellFor(t, source), shellFor(t, target)];
-  await atSource(
-    'mariadb -e "CREATE OR REPLACE DATABASE shop; CREATE TABLE shop.sales (id int PRIMARY KEY); RESET MASTER"',
+/** Empties the shop and the binary logs, and lets the replica follow again. */
+async function reset(t: TestContext): Promise<void> {
+  const run = (server: MariaDbServer, sql: string) => shellFor(t, server)(`${DIALECT.client} -e "${sql}"`);
+  const empty = `DROP DATABASE IF EXISTS shop; DROP DATABASE IF EXISTS quorate_shop; ${DIALECT.reset}`;
+  if (isMySql) await run(dumped, `STOP REPLICA; RESET REPLICA; ${empty}`);
+  await run(
+    source,
+    `${empty}; CREATE DATABASE shop; USE shop; CREATE TABLE sales (id int PRIMARY KEY);
+    CREATE TABLE shelves (id int PRIMARY KEY, sold int); INSERT INTO shelves VALUES (0, 0), (1, 0), (2, 0)`,
   );
-  const warnings: string[] = [];
-  const warn = (_: unknown, text = "") => void warnings.push(text);
-  await using transactions = new Transactions({ participants, logger: { debug() {}, info() {}, warn, error: warn } });
-  const load = { sales: 0, isOver: false };
-  const sell = (id: number) =>
-    transactions.run(
-      async (tx) => {
-        await tx.orders.query(`INSERT INTO orders VALUES (${id})`);
-        await tx.stock.query(`INSERT INTO shop.sales VALUES (${id})`);
-      },
-      { timeoutMs: 60_000 },
-    );
-  const callers = Array.from({ length: 10 }, async () => {
-    while (!load.isOver)
-      await sell(++lastId).then(
-        () => load.sales++,
-        (error) => assert.match(error.message, /declined/),
-      );
-  });
-  const dumps: string[] = [];
-  try {
-    while (dumps.length < DUMPS) {
-      const { sales } = load;
-      await until("more sales have committed", () => load.sales > sales + 20);
-      dumps.push(await atSource(`${script}\ncat dump.sql`));
-    }
-  } finally {
-    load.isOver = true;
-    await Promise.all(callers);
-  }
-  const readLog = (flags: string) => atSource(`mariadb-binlog --read-from-remote-server ${flags} log.000001`);
-  const missing: number[] = [];
-  for (const dump of dumps) {
-    const file = path.join(temporaryDirectory(t), "restore.sql");
-    fs.writeFileSync(file, dump + (await readLog(`--start-position=${/MASTER_LOG_POS=(\d+)/.exec(dump)![1]}`)));
-    // The replay goes on after an error, so that we can count what is missing.
-    const restored = await atTarget(`mariadb --force < ${file}; mariadb -Ne "SELECT count(*) FROM shop.sales"`);
-    missing.push(load.sales - Number(restored));
-  }
-  return { missing, log: await readLog(""), warnings };
+  if (!isMySql) return;
+  const login = `SOURCE_USER = 'admin', SOURCE_PASSWORD = '${source.password}', GET_SOURCE_PUBLIC_KEY = 1`;
+  await run(
+    dumped,
+    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${new URL(source.url).hostname}', ${login}; START REPLICA`,
+  );
 }
 
-test("if MariaDB is last, an ordinary dump loses nothing, and its log has only committed rows", async (t) => {
-  const { missing, log, warnings } = await dumpAndRestore(t, { orders, stock }, ORDINARY);
-  assert.deepEqual([missing, warnings], [[0, 0, 0], []]);
-  assert.match(log, /sales VALUES \(\d*1\)/);
-  assert.doesNotMatch(log, /XA PREPARE|sales VALUES \(\d*0\)/);
+/**
+ * Ten callers, whose runs end with an update of one of three busy rows. A run that is rejected, for example because a dump
+ * has stalled it, fails the test.
+ */
+class Shop implements AsyncDisposable {
+  sales = 0;
+  readonly warnings: string[] = [];
+  private readonly transactions: Transactions<{ orders: typeof orders; stock: typeof stock }>;
+  private isOpen = false;
+  private callers: Promise<unknown> | undefined;
+
+  constructor(participants: { orders: typeof orders; stock: typeof stock }) {
+    const warn = (_: unknown, text = "") => void this.warnings.push(text);
+    this.transactions = new Transactions({ participants, logger: { debug() {}, info() {}, warn, error: warn } });
+  }
+
+  /** Starts the callers if necessary, and resolves after some more sales. */
+  async sell(): Promise<void> {
+    const { sales, isOpen } = this;
+    this.isOpen = true;
+    if (!isOpen) this.callers = Promise.all(Array.from({ length: 10 }, () => this.keepSelling()));
+    await Promise.race([this.callers, until("more sales have committed", () => this.sales > sales + 20, 60_000)]);
+  }
+
+  async stop(): Promise<void> {
+    this.isOpen = false;
+    await this.callers;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled([this.stop()]);
+    await this.transactions.close();
+    await this.callers;
+  }
+
+  private async keepSelling(): Promise<void> {
+    while (this.isOpen) {
+      const id = ++lastId;
+      const selling = this.transactions.run(
+        async (tx) => {
+          await tx.orders.query(`INSERT INTO orders VALUES (${id})`);
+          await tx.stock.query(`INSERT INTO shop.sales VALUES (${id})`);
+          await tx.stock.query(`UPDATE shop.shelves SET sold = sold + 1 WHERE id = ${id % 3}`);
+        },
+        { timeoutMs: 60_000 },
+      );
+      await selling.then(
+        () => this.sales++,
+        (error) => assert.match(error.message, /declined/),
+      );
+    }
+  }
+}
+
+function readLog(t: TestContext, flags: string): Promise<string> {
+  const program = isMySql ? "mysqlbinlog" : "mariadb-binlog";
+  return shellFor(t, source)(`${program} --read-from-remote-server ${flags} log.000001`);
+}
+
+/** Runs SQL on an empty server, and resolves to the number of sales there. It goes on after an error. */
+async function restore(t: TestContext, sql: string): Promise<number> {
+  const file = path.join(temporaryDirectory(t), "restore.sql");
+  fs.writeFileSync(file, `DROP DATABASE IF EXISTS shop; ${DIALECT.reset};\n${sql}`);
+  const { client } = DIALECT;
+  return Number(
+    await shellFor(t, target)(`${client} --force < ${file}; ${client} -Ne "SELECT count(*) FROM shop.sales"`),
+  );
+}
+
+/** Takes dumps as the guide advises. Resolves to the number of sales that each lacks after the replay of the log. */
+async function dumpAndRestore(t: TestContext, shop: Shop, beforeDump?: () => Promise<void>): Promise<number[]> {
+  const dumps: string[] = [];
+  while (dumps.length < DUMPS) {
+    await shop.sell();
+    await beforeDump?.();
+    if (isMySql) await catchUp(t);
+    dumps.push(await shellFor(t, dumped)(`${ADVISED}\ncat dump.sql`));
+  }
+  await shop.sell();
+  await shop.stop();
+  const missing: number[] = [];
+  for (const dump of dumps) {
+    const log = await readLog(t, `--start-position=${/_LOG_POS=(\d+)/.exec(dump)![1]}`);
+    missing.push(shop.sales - (await restore(t, dump + log)));
+  }
+  return missing;
+}
+
+/** Waits until MySQL's replica has all that its primary has logged so far. */
+async function catchUp(t: TestContext): Promise<void> {
+  const [{ gtids } = {}] = await rowsAt(source, "SELECT @@gtid_executed AS gtids");
+  const wait = `mysql -Ne "SELECT wait_for_executed_gtid_set('${String(gtids)}', 60)"`;
+  assert.equal(await shellFor(t, dumped)(wait), "0\n");
+}
+
+/** Counts the `FLUSH` statements of the primary, with one of which a dump takes its global lock. */
+function flushes(): Promise<unknown> {
+  return rowsAt(source, "SHOW GLOBAL STATUS LIKE 'Com_flush'");
+}
+
+test("if the database is last, the guide's dump locks and loses nothing, and the log has only committed rows", async (t) => {
+  await reset(t);
+  const flushed = await flushes();
+  await using shop = new Shop({ orders, stock });
+  assert.deepEqual([await dumpAndRestore(t, shop), shop.warnings, await flushes()], [[0, 0, 0], [], flushed]);
+  const log = await readLog(t, "--verbose");
+  assert.match(log, /sales VALUES \(\d*1\)|@1=\d+1\n/);
+  assert.doesNotMatch(log, /XA START|sales VALUES \(\d*0\)|@1=\d+0\n/);
 });
 
-test("if MariaDB prepares, the guide's script loses nothing, and there is one warning", async (t) => {
-  const { missing, warnings } = await dumpAndRestore(t, { stock, orders }, blockWith("coproc", GUIDE));
-  assert.deepEqual([missing, warnings.length], [[0, 0, 0], 1]);
-  assert.match(warnings[0]!, /^stock: .*change feed.*dump.*list it last/);
+test("on a MySQL primary, the guide's dump takes no lock, and has all earlier sales", { skip: !isMySql }, async (t) => {
+  await reset(t);
+  const flushed = await flushes();
+  await using shop = new Shop({ orders, stock });
+  for (let count = 0; count < DUMPS; count++) {
+    await shop.sell();
+    const { sales } = shop;
+    const dump = await shellFor(t, source)(`${blockWith("--set-gtid-purged=OFF", GUIDE)}\ncat dump.sql`);
+    assert.ok((await restore(t, dump)) >= sales);
+  }
+  assert.deepEqual(await flushes(), flushed);
 });
 
-test("if MariaDB prepares, an ordinary dump loses sales, and the log has rows that never commit, as the guide says", async (t) => {
-  const { missing, log } = await dumpAndRestore(t, { stock, orders }, ORDINARY);
-  assert.ok(missing.some((count) => count > 0));
-  assert.match(log, /sales VALUES \(\d*0\)/);
+test("if the database prepares, there is one warning, and a dump that begins while no run is open loses nothing", async (t) => {
+  await reset(t);
+  await using shop = new Shop({ stock, orders });
+  assert.deepEqual([await dumpAndRestore(t, shop, () => shop.stop()), shop.warnings.length], [[0, 0, 0], 1]);
+  assert.match(shop.warnings[0]!, /^stock: .*change feed.*dump.*list it last/);
+});
+
+test("if it prepares, a dump under load loses sales, and the log has rows that never commit, as the guide says", async (t) => {
+  await reset(t);
+  await using shop = new Shop({ stock, orders });
+  assert.ok((await dumpAndRestore(t, shop)).some((count) => count > 0));
+  assert.match(await readLog(t, "--verbose"), /sales VALUES \(\d*0\)|@1=\d+0\n/);
 });
