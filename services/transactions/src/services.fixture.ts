@@ -39,11 +39,11 @@ export class Account {
 
   async start(): Promise<void> {
     const routes = new Map<string, Route>([
-      ["/identity", this.on(() => ({ identity: this.identity }))],
-      ["/prepare", this.on(({ tx, work }) => this.prepare(tx, work as readonly number[]))],
-      ["/settle", this.on(({ tx, outcome }) => this.settle(tx, outcome))],
-      ["/in-doubt", this.on(() => this.inDoubt())],
-      ["/committed", this.on(({ txs }) => ({ txs: (txs as readonly string[]).filter((tx) => this.done.has(tx)) }))],
+      ["/v1/identity", this.on(() => ({ identity: this.identity }))],
+      ["/v1/prepare", this.on(({ tx, work }) => this.prepare(tx, work as readonly number[]))],
+      ["/v1/settle", this.on(({ tx, outcome }) => this.settle(tx, outcome))],
+      ["/v1/in-doubt", this.on(() => this.inDoubt())],
+      ["/v1/committed", this.on(({ txs }) => ({ txs: (txs as readonly string[]).filter((tx) => this.done.has(tx)) }))],
     ]);
     this.port = new HttpPort({ handler: router({ routes: () => routes }) });
     this.address = await this.port.listen(this.address);

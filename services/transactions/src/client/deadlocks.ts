@@ -171,7 +171,10 @@ export class Deadlocks {
     return `${this.databases.ledgerOf(database)}:${id}`;
   }
 
-  /** A note names its own database too, because one server may hold several. Other versions of Quorate read this text. */
+  /**
+   * A note names its own database too, because one server may hold several. Other versions of Quorate look for exactly this
+   * text and never parse one. So a later form only has to differ, as `quorate2 …` would, and is then invisible to this version.
+   */
   private noteOf(database: string, session: string): string {
     return `quorate ${this.databases.ledgerOf(database)} waits at ${session};`;
   }

@@ -44,7 +44,7 @@ test("a prepare that times out is a temporary error, and other requests are not"
 test("a rollback is left to recovery if the prepare may still arrive, but not after a refusal", async (t) => {
   let isRefusing = false;
   const billing = await serve(t, (request, response) => {
-    if (request.url === "/settle") response.end("{}");
+    if (request.url === "/v1/settle") response.end("{}");
     else if (isRefusing) response.writeHead(409).end();
     else request.resume().on("end", () => request.socket.end());
   });

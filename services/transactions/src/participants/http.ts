@@ -12,6 +12,8 @@ import { checkIdentity } from "./identity.ts";
 import { type Branch, type Participant, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
+/** The version of the requests. It is a part of their paths, so that a service refuses one that it does not implement. */
+const VERSION = "v1";
 const REQUEST_MS = 5000;
 /** After this time, a client verifies the service's identity again before it begins a branch. */
 const IDENTITY_MS = 1000;
@@ -89,7 +91,7 @@ export class HttpParticipant implements Participant {
   private async post(path: string, body: object): Promise<unknown> {
     const { name, url, password, queryMs = REQUEST_MS } = this.options;
     try {
-      const response = await fetch(`${url.replace(/\/$/, "")}/${path}`, {
+      const response = await fetch(`${url.replace(/\/$/, "")}/${VERSION}/${path}`, {
         method: "POST",
         headers: {
           "Content-Type": "application/json",

@@ -1,6 +1,7 @@
 /**
  * A label is an SQL comment in front of a statement. It lets other sessions of the database see how old a waiting
- * transaction is, which decides who rolls back in a deadlock.
+ * transaction is, which decides who rolls back in a deadlock. A later form must begin differently, as with `quorate2`.
+ * This version then takes such statements for the application's own.
  */
 
 import { randomInt } from "node:crypto";

@@ -21,6 +21,9 @@ function rowsOf(count: number, ageDays: number): string {
   return rows.join();
 }
 
+/** Two old rows of a later version of Quorate, which must stay. */
+const LATER_FORM = rowsOf(2, 2).replaceAll("q.", "q2.");
+
 for (const type of ["postgres", "mariadb"] as const) {
   test(`in ${type}, a sweep removes the old rows and reads hardly any others`, async () => {
     const table = type === "postgres" ? "quorate_tx.branches" : "quorate_swept.branches";
@@ -29,7 +32,7 @@ for (const type of ["postgres", "mariadb"] as const) {
     const options = { name: "shop", url: urlOf(type, "swept"), password: SERVERS[type].password, connections: 1 };
     const shop = type === "postgres" ? new PostgresParticipant(options) : new MariaDbParticipant(options);
     await shop.check();
-    await administer(type, "swept", `INSERT INTO ${table} VALUES ${rowsOf(OLD, 2)}, ${rowsOf(NEW, 0)}`);
+    await administer(type, "swept", `INSERT INTO ${table} VALUES ${rowsOf(OLD, 2)}, ${rowsOf(NEW, 0)}, ${LATER_FORM}`);
     await administer(type, "swept", `ANALYZE ${type === "postgres" ? "" : "TABLE"} ${table}`);
     const reads = async (): Promise<number> => {
       if (type === "mariadb") {
@@ -48,6 +51,6 @@ for (const type of ["postgres", "mariadb"] as const) {
     // PostgreSQL publishes a session's counters with a delay.
     await until("the reads are counted", async () => (await reads()) - before >= OLD);
     assert.ok((await reads()) - before < NEW, `${(await reads()) - before} rows were read`);
-    assert.deepEqual(await first(`SELECT count(*) FROM ${table}`), [NEW]);
+    assert.deepEqual(await first(`SELECT count(*) FROM ${table}`), [NEW + 2]);
   });
 }
