@@ -24,6 +24,9 @@ const FOUND = /deadlock across databases: lock rows in one order/;
 /** Long enough for several readings of the waits. */
 const WATCHED_MS = 2500;
 
+/** Cancels the runs when their test has ended, so that a deadlock that is not found fails the test instead of hanging it. */
+let testEnd: AbortSignal;
+
 type Step = readonly [database: string, statement: string];
 
 /** A run that has taken its first step. `finish` lets it take the others and commit, and resolves to its error or "". */
@@ -52,7 +55,7 @@ function begin(client: PooledClient, steps: readonly Step[], options?: Transacti
           if (goOn === undefined) await new Promise<void>((resolve) => ((goOn = resolve), onPause({ finish })));
         }
       },
-      { ...PATIENT, ...options },
+      { ...PATIENT, signal: testEnd, ...options },
     );
     running.catch(reject);
   });
@@ -82,7 +85,8 @@ async function migrate(name: string): Promise<{ readonly ended: Promise<string> 
   return { ended };
 }
 
-beforeEach(async () => {
+beforeEach(async (t) => {
+  testEnd = t.signal;
   for (const name of Object.keys(addresses)) {
     await outside(name, "DELETE FROM items");
     await outside(name, "INSERT INTO items (id, amount) VALUES (1, 0)");

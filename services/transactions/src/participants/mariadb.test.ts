@@ -25,6 +25,31 @@ test("a commit stands even if the session's settings cannot be restored", async 
   assert.equal(await commitWith("SET", 1231), "committed");
 });
 
+test("a branch releases every user lock that it has taken, so that none stays on the pool's connection", async () => {
+  for (const end of ["commit", "abort"]) {
+    let sent = "";
+    const query = (sql: string, _: unknown, callback: (error: null) => void) => ((sent += sql), callback(null));
+    const link = new Link({ query, unprepare() {} });
+    const limits = { lockMs: 1000, idleMs: 1000 };
+    const branch = new MariaDbBranch({ link, tx: "q.l.1.1", participant: "stock", limits } as never);
+    await branch.begin("BEGIN");
+    for (const notes of [["one"], ["one", "two"]]) await branch.note(notes);
+    await branch.claim();
+    await (end === "commit" ? branch.commit() : branch.settle("aborted"));
+    const locks = (call: string) => sent.match(new RegExp(`(?<=${call}\\()[^,)]+`, "g"))!.toSorted();
+    assert.equal(locks("GET_LOCK").length, 5);
+    assert.deepEqual(locks("RELEASE_LOCK"), locks("GET_LOCK"));
+  }
+});
+
+test("a server with a binary log gets its warning only if it may have to prepare", async (t) => {
+  const stock = new MariaDbParticipant({ name: "stock", url: "mysql://db/stock", password: undefined, connections: 1 });
+  t.after(() => stock.close());
+  t.mock.method(stock, "rows", async () => [{ Variable_name: "log_bin", Value: "ON" }]);
+  assert.deepEqual(await stock.warnings(false), []);
+  assert.match((await stock.warnings(true)).join(), /change feed/);
+});
+
 test("destroy also ends a connection that is still logging in, so that it does not keep the process alive", async (t) => {
   const server = createServer((socket) => socket.on("error", () => {}).resume());
   t.after(() => server.close());
