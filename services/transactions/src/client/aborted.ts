@@ -86,20 +86,22 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
   return isObjection ? error : new ParticipantError(participant, messageOf(error), error);
 }
 
+/** What a run was waiting for when it failed. */
+export interface Waiting {
+  /** The participants that may have caused a timeout. */
+  readonly names: readonly string[];
+  /** Whether it was waiting for a statement, and not for a connection or the application. */
+  readonly isQuerying: boolean;
+}
+
 /**
  * Extends the message of an error that `Transactions.run` is about to throw with the outcome and a remedy. The error
  * keeps its class and code, so the application can still recognise it. Errors from the application and its queries stay
  * unchanged.
  * @param participant - The participant that failed, if known.
- * @param awaited - The participants that may have caused a timeout.
  * @param isLast - Whether `run` may not call the application's function again. A longer timeout would then bring no retry.
  */
-export function explained(
-  error: unknown,
-  participant: string | undefined,
-  awaited: readonly string[],
-  isLast = false,
-): unknown {
+export function explained(error: unknown, participant: string | undefined, awaited: Waiting, isLast = false): unknown {
   if (!isError(error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
@@ -114,10 +116,12 @@ export function explained(
  * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
  * on the application.
  */
-function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[], next: string): string {
+function stepAfter(error: Error, participant: string | undefined, awaited: Waiting, next: string): string {
   if (error instanceof TimeLimit) {
-    const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
-    return `${place}: look for slow queries, held locks and a full pool, or raise timeoutMs; lock rows in one order everywhere, because not every deadlock across databases can be seen; an ORM's transaction hook that queries another database can block both pools, so move that query to afterCommit`;
+    const place = awaited.names.length === 0 ? "" : ` at ${awaited.names.join(", ")}`;
+    return awaited.isQuerying
+      ? `${place}: look for slow queries and held locks, lock rows in one order everywhere, or raise timeoutMs`
+      : `${place}: look for a slow function or a full pool, or raise timeoutMs; an ORM's transaction hook that queries another database can block both pools, so move that query to afterCommit`;
   }
   if (wasRefused(error)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${AGAIN}`;

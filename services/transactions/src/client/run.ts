@@ -22,6 +22,7 @@ import {
   LostCommit,
   OutcomeUnknown,
   ownFailure,
+  type Waiting,
   wasRefused,
 } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
@@ -94,8 +95,7 @@ interface Progress {
   readonly readOnly: Branch[];
   /** The other branches. */
   writers?: Attempt["branches"];
-  /** The participants that the attempt was waiting for when it failed. */
-  awaited?: readonly string[];
+  awaited?: Waiting;
 }
 
 export const TIMEOUT_MS = 10_000;
@@ -339,13 +339,14 @@ export class Run<T> {
 
   private finalError(error: unknown, progress: Progress): unknown {
     const { tx } = progress;
-    if (tx?.timedOutAt !== undefined) return explained(new TimeLimit({ cause: error }), undefined, [tx.timedOutAt]);
+    if (tx?.timedOutAt !== undefined)
+      return explained(new TimeLimit({ cause: error }), undefined, { names: [tx.timedOutAt], isQuerying: true });
     const participant = failedAt(error, progress);
     const reported = error === tx?.thrown ? error : ownFailure(error, participant);
     return explained(
       reported,
       participant,
-      progress.awaited ?? this.context.coordinator.participants.names,
+      progress.awaited ?? { names: this.context.coordinator.participants.names, isQuerying: false },
       tx?.isLast,
     );
   }

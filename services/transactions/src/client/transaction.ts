@@ -16,7 +16,7 @@ import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { type Deferred, deferred } from "../tasks.ts";
-import { ended, HOOK_ADVICE } from "./aborted.ts";
+import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
 import type { Deadlocks } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
@@ -174,11 +174,12 @@ export class Transaction<T = unknown> {
   }
 
   /** The participants to blame for a timeout: one that has not begun, those with a running query, or else all. */
-  get awaited(): readonly string[] {
+  get awaited(): Waiting {
     const { enlistments, job } = this;
     const opening = job.orms[enlistments.length] ?? enlistments.find(({ state }) => state === "opening");
     const running = opening ? [opening] : enlistments.filter(({ branch }) => branch?.link.isBusy);
-    return running.length > 0 ? running.map(({ name }) => name) : this.names;
+    const names = running.length > 0 ? running.map(({ name }) => name) : this.names;
+    return { names, isQuerying: !opening && running.length > 0 };
   }
 
   /**
