@@ -6,14 +6,20 @@
 # Hurts:     Transaction managers that commit a single resource in one phase. They keep no record of such a transaction, so its
 #            rows stay locked, and a rollback by their recovery would undo an acknowledged commit.
 set -eu
-command -v mariadbd >/dev/null || apt-get install -y -qq 'mariadb-server-core=1:10.11.*' 'mariadb-client-core=1:10.11.*'
 dir=$(mktemp -d)
 server=
 trap 'kill "$server" 2>/dev/null; wait; rm -rf "$dir"' EXIT
-mariadb-install-db --no-defaults --user="$(id -un)" --datadir="$dir/data" --auth-root-authentication-method=normal --skip-test-db >/dev/null
+cd "$dir"
+# MariaDB and the libraries that this machine lacks, unpacked here instead of installed.
+set -- 'mariadb-server-core=1:10.11.*' 'mariadb-client-core=1:10.11.*'
+missing=$(apt-get install -s --no-install-recommends "$@" | awk '/^Inst/ && $2 ~ /^lib/ { print $2 }')
+apt-get download -qq -o APT::Sandbox::User=root $missing "$@"
+for package in *.deb; do dpkg -x "$package" root; done
+export LD_LIBRARY_PATH="$dir/root/usr/lib/x86_64-linux-gnu" PATH="$dir/root/usr/bin:$dir/root/usr/sbin:$PATH"
+mariadb-install-db --no-defaults --basedir="$dir/root/usr" --user="$(id -un)" --datadir="$dir/data" --auth-root-authentication-method=normal --skip-test-db >/dev/null
 sql() { mariadb --no-defaults --socket="$dir/socket" --user=root --skip-column-names --execute="$1"; }
 start() {
-  mariadbd --no-defaults --user="$(id -un)" --datadir="$dir/data" --socket="$dir/socket" --skip-networking \
+  mariadbd --no-defaults --basedir="$dir/root/usr" --user="$(id -un)" --datadir="$dir/data" --socket="$dir/socket" --skip-networking \
     --log-bin=log --server-id=1 --sync-binlog=1 --innodb-flush-log-at-trx-commit=1 2>>"$dir/log" &
   server=$!
   until sql "DO 1" 2>/dev/null; do sleep 0.1; done

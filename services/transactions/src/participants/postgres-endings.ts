@@ -1,6 +1,6 @@
 /**
  * Finds the statements with which the application would end a PostgreSQL transaction by itself, as in `…; COMMIT`. That
- * would commit one branch without the others. MariaDB and MySQL need no such check, because they refuse it in an XA branch.
+ * would commit one branch without the others. For MariaDB and MySQL, see mariadb-branch.ts.
  */
 
 const LETTER = String.raw`A-Za-z_\x80-\uffff`;
