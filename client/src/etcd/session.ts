@@ -88,7 +88,7 @@ export class EtcdSession implements Session {
       const { ttl } = await this.endpoints.call(
         METHODS.leaseKeepAlive,
         { id: this.id },
-        { mayRepeat: true, timeoutMs: this.validity.leftMs, isBackground: true },
+        { mayRepeat: true, timeoutMs: Math.max(1, this.validity.leftMs), isBackground: true },
       );
       if (this.signal.aborted) return;
       if (ttl === 0) this.validity.end();
