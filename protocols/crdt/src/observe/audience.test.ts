@@ -170,6 +170,16 @@ test("a connection sends each edit once, stops when it is closed, and rejects ot
   assert.deepEqual(channel.queues, [[], []]);
 });
 
+test("a peer of a later release may append something to its first message", () => {
+  const [ours, later] = [new Replica(counter, "ours"), new Replica(counter, "later")];
+  ours.mutate((count) => count.increment());
+  const [toOurs, toLater]: [Uint8Array[], Uint8Array[]] = [[], []];
+  const theirEnd = later.sync((message) => toOurs.push(message));
+  ours.sync((message) => toLater.push(message)).receive(Uint8Array.of(...toOurs[0]!, 1, 2, 3));
+  for (const message of toLater) theirEnd.receive(message);
+  assert.equal(later.value, 1);
+});
+
 test("an edit whose send has thrown arrives with the next message", () => {
   const [a, b] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
   const channel = new Channel(a, b);

@@ -215,9 +215,8 @@ function versionIn(message: Uint8Array): VersionVector {
   try {
     const reader = new Reader(message);
     if (reader.byte() !== VERSION) throw new MalformedInput("unknown kind of message");
-    const version = versionVectorCodec.read(reader);
-    if (reader.left > 0) throw new MalformedInput("bytes after the end");
-    return version;
+    // Ignore any bytes after the version. A later release can use them to announce the formats that it reads.
+    return versionVectorCodec.read(reader);
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CrdtError("malformed", `not a binary message from another replica's sync: ${error.message}`);
