@@ -165,6 +165,31 @@ test("a replica that is further behind than the log of changes reaches still los
   assert.deepEqual(client.value, { busy: LOG_SIZE - 1, kept: 0 });
 });
 
+test("a merge that is too large for the log of changes is still passed on", () => {
+  const author = new Replica(todos, "author");
+  author.mutate((items) => items.push().title.set("first"));
+  const [relay, client] = ["relay", "client"].map((actor) => Replica.decode(todos, actor, author.encode()));
+  author.mutate((items) => {
+    for (let i = 0; i < LOG_SIZE; i++) items.push().title.set("more");
+  });
+  relay!.merge(author.encode(relay!.version));
+  client!.merge(relay!.encode(client!.version));
+  assert.equal(client!.value.length, LOG_SIZE + 1);
+});
+
+test("the log of changes does not keep more than its size of long keys that were removed", () => {
+  const type = mapOf(lww.number);
+  const server = new Replica(type, "server");
+  server.mutate((all) => all.at("kept").set(0));
+  const { version } = server;
+  for (let i = 0; i < 400; i++) {
+    const key = String(i).padEnd(1000, "x");
+    server.mutate((all) => all.at(key).set(0));
+    server.mutate((all) => all.remove(key));
+  }
+  assert.ok(server.encode(version).length < 100);
+});
+
 test("the sums of a garbage collection reach a replica that catches up, also from a restarted relay", () => {
   const author = new Replica(counter, "author");
   const [relay, client] = [new Replica(counter, "relay"), new Replica(counter, "client")];

@@ -14,6 +14,8 @@ import { type Key } from "./stores.ts";
 
 /** The log holds at most this many dots and steps of paths. Overwriting a field of a list's element takes five. */
 export const LOG_SIZE = 5120;
+/** A long key counts as a further step for every so many characters, because the log may be all that keeps it in memory. */
+const STEP_CHARACTERS = 48;
 
 /**
  * Paths from the root of the state, in one flat array because a tree for each change would take several times the memory. Each path's
@@ -63,5 +65,7 @@ export class ChangeLog {
 }
 
 function sizeOf({ causes, removed, paths }: LogEntry): number {
-  return causes.length + removed.length + paths.length;
+  let size = causes.length + removed.length + paths.length;
+  for (const key of paths) if (typeof key === "string") size += Math.floor(key.length / STEP_CHARACTERS);
+  return size;
 }
