@@ -14,8 +14,8 @@ interface Messages {
   edit: Uint8Array;
   /** Asks the others for what this version lacks. The version arrives as plain JSON, which `encode` takes too. */
   version: { actor: string; version: VersionVector | Record<string, number> };
-  /** An answer comes in parts, and ends with an empty one. */
-  [answer: `catch-up/${string}`]: Uint8Array;
+  /** An answer comes in parts, between two marks. */
+  [answer: `catch-up/${string}`]: "start" | Uint8Array | "end";
 }
 
 /** A message has at most 512 KiB, and a long list has more. */
@@ -38,16 +38,17 @@ async function share(name: string, seeds: string[]) {
   // The mesh keeps no history, so catch up at the start, and whenever edits may have passed this process by.
   mesh.subscribe("version", (asked) => {
     if (asked.actor === actor) return;
-    const edits = replica.encode(asked.version);
-    for (let at = 0; at < edits.length + PART_BYTES; at += PART_BYTES) {
-      mesh.publish(`catch-up/${asked.actor}`, edits.subarray(at, at + PART_BYTES));
-    }
+    const [topic, edits] = [`catch-up/${asked.actor}` as const, replica.encode(asked.version)];
+    mesh.publish(topic, "start");
+    for (let at = 0; at < edits.length; at += PART_BYTES) mesh.publish(topic, edits.subarray(at, at + PART_BYTES));
+    mesh.publish(topic, "end");
   });
   const answers = new Map<string, Uint8Array[]>();
   mesh.subscribe(`catch-up/${actor}`, (part, publisher) => {
-    const parts = answers.get(publisher) ?? [];
-    answers.set(publisher, part.length > 0 ? [...parts, part] : []);
-    if (part.length === 0) replica.merge(Buffer.concat(parts));
+    // A new start discards the half of an answer that a peer has sent before it was killed.
+    if (part === "start") answers.set(publisher, []);
+    else if (part === "end") replica.merge(Buffer.concat(answers.get(publisher) ?? []));
+    else answers.get(publisher)?.push(part);
   });
   const catchUp = () => mesh.publish("version", { actor, version: replica.version });
   mesh.on("join", catchUp).on("missed", catchUp);
