@@ -35,6 +35,11 @@ test("a burst of 50,000 messages of more than 1 kB arrives whole, although no co
   assert.deepEqual([receivers.map(({ missed }) => missed), logger.all], [[0, 0], []]);
 });
 
+test("a higher burstBytes lets a burst arrive whole that the default would not keep", async (t) => {
+  const { receivers, logger } = await burst(t, 160_000, { burstBytes: 256 << 20 });
+  assert.deepEqual([receivers.map(({ missed }) => missed), logger.all], [[0, 0], []]);
+});
+
 test("of a burst beyond burstBytes, the publisher learns how much each member has missed", async (t) => {
   const { receivers, logger } = await burst(t, 40_000, { burstBytes: 1 << 20 });
   for (const { address, missed } of receivers) {

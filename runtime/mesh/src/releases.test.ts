@@ -32,10 +32,15 @@ test("members of neighbouring releases share data and messages", async (t) => {
   assert.deepEqual([old.counter("visits").value, next.counter("visits").value], [2, 2]);
 });
 
-test("a member that has skipped a release is refused with advice", async (t) => {
-  const logger = new Warnings();
-  const old = await member(t, "old", { logger });
-  const later = await release(t, 2, "later", { seeds: [old.address] });
-  assert.match(await logger.of("unreachable"), /upgrade one release at a time/);
-  assert.deepEqual([old.members.length, later.members.length], [1, 1]);
-});
+for (const [ahead, which] of [
+  [2, "newer"],
+  [-2, "older"],
+] as const) {
+  test(`a member that is two releases ${which} is refused with advice`, async (t) => {
+    const logger = new Warnings();
+    const ours = await member(t, "ours", { logger });
+    const other = await release(t, ahead, "other", { seeds: [ours.address] });
+    assert.match(await logger.of("unreachable"), /upgrade one release at a time/);
+    assert.deepEqual([ours.members.length, other.members.length], [1, 1]);
+  });
+}
