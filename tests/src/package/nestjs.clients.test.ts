@@ -14,14 +14,28 @@ import { filesOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
 const NODE = peerFile("node-24", "env/bin/node");
-/** Reports when the application has closed its client. */
+/**
+ * Makes a run last until shortly after the client has begun to close. It reports the end of that run, and the first of Nest's
+ * shutdown hooks, in which an application may end its database pool.
+ */
 const SPY = `
   import { Quorate } from "quorate";
-  const { close } = Quorate.prototype;
-  Quorate.prototype.close = async function () {
-    await close.call(this);
+  import { CleanupService } from "./dist/cleanup.service.js";
+  const { close, every } = Quorate.prototype;
+  const drain = Promise.withResolvers();
+  Quorate.prototype.close = async function (options) {
+    setTimeout(drain.resolve, 100);
+    await close.call(this, options);
     console.log("the client is closed");
-  };`;
+  };
+  Quorate.prototype.every = function (name, period, work) {
+    return every.call(this, name, period, async (run) => {
+      work(run);
+      await drain.promise;
+      if (!run.signal.aborted) console.log("the run has finished");
+    });
+  };
+  CleanupService.prototype.onModuleDestroy = () => console.log("the pool has ended");`;
 const installed = new InstalledPackage();
 
 before(async () => {
@@ -37,7 +51,7 @@ before(async () => {
 });
 after(() => installed.remove());
 
-test("two instances get the client injected, share a lock and a job, and close the client on SIGTERM", async (t) => {
+test("two instances get the client injected, share a lock and a job, and finish its run on SIGTERM before any module closes", async (t) => {
   const node = installed.start("npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd");
   atEnd(t, () => node.killed());
   const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
@@ -62,5 +76,8 @@ test("two instances get the client injected, share a lock and a job, and close t
   await until("the job has run", () => runs().length > 0, COMMAND_MS);
   await Promise.all(instances.map((instance) => instance.terminate()));
   assert.deepEqual(runs(), [...new Set(runs())]);
-  for (const { stdout } of instances) assert.match(stdout, /the client is closed/);
+  for (const { stdout } of instances) {
+    assert.match(stdout, /the client is closed\nthe pool has ended/);
+    assert.equal(stdout.includes("the run has finished\nthe client is closed"), stdout.includes("cleaning up"));
+  }
 });
