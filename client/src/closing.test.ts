@@ -5,9 +5,15 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import type { Lock } from "./index.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { connect, type Lock, QuorateError } from "./index.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { Writes } from "./writes.ts";
+
+/** The first period of this schedule lasts for thousands of years, so a job runs once. */
+const ONCE_MS = 2 ** 48;
 
 for (const [server, start] of [
   ["etcd", startNode],
@@ -80,4 +86,34 @@ test("a leader that only waits for its signal keeps its process running", async 
     console.log("resigned");`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
   assert.equal(stdout, "resigned\n");
+});
+
+test("a client that closes while it holds a job's lock, but before it has claimed the run, does not begin it", async () => {
+  // The holder warns of the interrupted run just before it would repeat it.
+  const logger = { ...console, debug() {}, info() {}, warn: (): void => void q.close({ timeoutMs: 60_000 }) };
+  const q = connect("memory://closing-before-claim", { logger });
+  await q.put("job.schedule/last-run", '{ "due": 0, "missed": 0, "state": "claimed" }');
+  let runs = 0;
+  await q.every("job", ONCE_MS, () => runs++, { repeatInterrupted: true });
+  assert.equal(runs, 0);
+});
+
+test("the outcome of a run that finishes during close is recorded after an outage", async (t) => {
+  const [q, other] = [1, 2].map(() => connect("memory://closing-outage", { logger: new RecordingLogger() }));
+  t.after(() => other!.close());
+  await q!.every("job", ONCE_MS, () => {
+    void q!.close({ timeoutMs: 60_000 });
+    const outage = () => Promise.reject(new QuorateError("unavailable", "no answer"));
+    t.mock.method(Writes.prototype, "transact", outage, { times: 1 });
+  });
+  assert.equal((await other!.jobs("job"))[0]?.lastRun?.outcome, "succeeded");
+});
+
+test("a run that uses another, closed client has failed, and was not interrupted", async () => {
+  const [q, closed] = [1, 2].map(() => connect("memory://closing-other", { logger: new RecordingLogger() }));
+  await closed!.close();
+  void q!.every("job", ONCE_MS, () => closed!.lease());
+  const outcome = await until(async () => (await q!.jobs("job"))[0]?.lastRun?.outcome);
+  await q!.close();
+  assert.equal(outcome, "failed");
 });

@@ -14,7 +14,7 @@
  */
 
 import { atMost, hasCode, pause, type PauseOptions, QuorateError } from "@quorate/calls";
-import { messageOf, type OptionNames } from "@quorate/kernel";
+import { isError, messageOf, type OptionNames } from "@quorate/kernel";
 
 import { NoCluster } from "./addresses.ts";
 import type { Clock } from "./clock.ts";
@@ -35,7 +35,7 @@ import { Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } fro
 import type { Schedule } from "./schedule.ts";
 import type { LockRequest } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { isAbortOf, isClosedError, REPEAT_MS, Trouble } from "./trouble.ts";
+import { isAbortOf, REPEAT_MS, Trouble } from "./trouble.ts";
 import { lostLock } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -440,4 +440,9 @@ class Scheduler {
     else if (error.code !== (subject === "lock" ? "lost" : "conflict")) throw error;
     await pause(error.code === "refused" ? REFUSED_MS : RETRY_MS, { signal });
   }
+}
+
+/** Whether an error, or its cause, says that a call was refused because of `close`. */
+function isClosedError(error: unknown): boolean {
+  return hasCode(error, "closed") || (isError(error) && hasCode(error.cause, "closed"));
 }

@@ -6,7 +6,7 @@ import { NoCluster } from "./addresses.ts";
 import { Holder, type Locking, type Lock } from "./lock.ts";
 import type { LockRequest } from "./service.ts";
 import { type Settled, settled } from "./settled.ts";
-import { isAbortOf, isClosedError, Trouble } from "./trouble.ts";
+import { isAbortOf, Trouble } from "./trouble.ts";
 
 /** What a leader does. It also gets its holder, which can tell whether the lock is certainly still held. */
 type Term<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
@@ -27,7 +27,7 @@ export async function lead<T>(locking: Locking, request: LockRequest, work: Term
     if (!hasCode(signal.reason, "closed", "cancelled")) throw err;
     // Applications do not await an election, so a rejection would crash their shutdown. That goes for any error of the
     // work, because each library reports an abort in its own way.
-    if (!isAbortOf(signal, err) && !isClosedError(err))
+    if (!isAbortOf(signal, err))
       locking.logger.warn({ err }, `the leader of ${request.name} has thrown an error while it stepped down`);
     return undefined;
   }

@@ -557,8 +557,8 @@ export class Quorate {
    * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further run of a job begins. The client
    * then waits for work that runs under locks and for pending reads and writes, and closes the connection.
    *
-   * With `timeoutMs`, the calls in progress may finish, including those that are waiting for a lock. Until they have, further locks can
-   * be taken. The signals of running work abort only when a fifth of that time is left, or three seconds if that is less.
+   * With `timeoutMs`, the work that is running may finish, and can take further locks. Its signals abort only when a fifth of that time
+   * is left, or three seconds if that is less. Other calls may still get a lock meanwhile, but have no promise of time to finish.
    *
    * Without `timeoutMs`, all waits and signals abort at once, and the client waits for at most its own `timeoutMs`. Such a call also
    * aborts the work that an earlier call is letting finish.

@@ -1,7 +1,7 @@
 /** Reports the problems that have no call to reject, because they happen in the background. */
 
 import { isError } from "@quorate/kernel";
-import { hasCode, type QuorateError } from "@quorate/calls";
+import type { QuorateError } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
 /** The least time between two warnings about the same activity. */
@@ -40,9 +40,4 @@ export class Trouble {
 /** Whether an error only says that work has obeyed its signal. Node's functions wrap the signal's reason in an AbortError. */
 export function isAbortOf(signal: AbortSignal, error: unknown): boolean {
   return signal.aborted && (error === signal.reason || (isError(error) && error.cause === signal.reason));
-}
-
-/** Whether an error, or its cause, says that a call was refused because of `close`. */
-export function isClosedError(error: unknown): boolean {
-  return hasCode(error, "closed") || (isError(error) && hasCode(error.cause, "closed"));
 }
