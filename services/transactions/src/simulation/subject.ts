@@ -13,7 +13,7 @@ import { TransactionWorkload } from "./workload.ts";
 
 export const subject: Subject<InstanceVocabulary, SimulatedInstance> = {
   name: "transactions",
-  version: 2,
+  version: 3,
   summary: "transactions across databases that lose replies, crash and fail over",
   parameters: {
     nodes: { summary: "number of instances that run recovery", fallback: 3, min: 1, max: 9, swarm: [1, 2, 3] },
