@@ -31,7 +31,7 @@ export const access: AccessTable = (_t, file) => ({
         port: "http",
         rules: {
           operator:
-            "/documents/list /documents/versions /documents/keep /documents/restore /documents/remove-version /documents/delete /documents/recreate /documents/revoke /documents/users /documents/undelivered",
+            "/documents/list /documents/versions /documents/keep /documents/restore /documents/remove-version /documents/delete /documents/revoke /documents/users /documents/undelivered",
         },
         // Probe with a POST, because a GET would be taken as a request for the document with that name.
         admits: async (path, role) => {

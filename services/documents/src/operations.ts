@@ -50,9 +50,6 @@ export function documentOperations(documents: Administration, inquiries: Inquiri
         return outcomeOf(await answer, () => ({}));
       },
     ),
-    operation("/documents/recreate", v.strictObject({ name }), async (body) => {
-      return outcomeOf(await documents.recreate(body.name), () => ({}));
-    }),
     operation("/documents/users", v.strictObject({ name }), async (body) => {
       return outcomeOf(await inquiries.users(body.name), (users) => ({ users }));
     }),

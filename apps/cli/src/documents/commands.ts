@@ -1,26 +1,14 @@
 /** `quorate documents ls | export | import | versions | keep | restore | remove-version | delete | revoke | users | undelivered`. */
 
 import { buffer, text as readText } from "node:stream/consumers";
-import { isDeepStrictEqual } from "node:util";
 
-import {
-  contentOf,
-  diffUpdate,
-  Doc,
-  DocumentError,
-  erasureOf,
-  includes,
-  mergeUpdates,
-  revert,
-  SharedText,
-  textOf,
-} from "@quorate/crdt/document";
-import { DELETED } from "@quorate/documents/client";
-import { MalformedInput } from "@quorate/kernel";
+import { contentOf, type Doc, erasureOf, includes, SharedText, textOf } from "@quorate/crdt/document";
+import { callOperation } from "@quorate/server/client";
+import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
 
-import type { ClusterFlags } from "../cluster/endpoints.ts";
-import { ask } from "../cluster/operate.ts";
+import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
+import { ask, operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
@@ -34,6 +22,9 @@ export interface ImportFlags extends ClusterFlags {
 export interface HookFlags extends ClusterFlags {
   readonly context?: string;
 }
+
+/** How long an import may take, including its upload. */
+const IMPORT_MS = 600_000;
 
 const listSchema = v.object({
   documents: v.array(v.object({ name: v.string(), bytes: v.number(), edits: v.number(), changedMs: v.number() })),
@@ -111,71 +102,40 @@ function textIn(doc: Doc, root: string | undefined): string {
 }
 
 /**
- * Merges an update into a document, or replaces one of its texts. A deleted document is created again.
- * @throws CliError if the document cannot be edited, or would not have the content afterwards.
+ * Replaces a document's content by an export, or one of its texts by a plain text.
+ * @throws CliError if the input or the client is refused, or no node confirms the change.
  */
 export async function importOne(name: string, flags: ImportFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { text } = flags;
-  const input = text === undefined ? await buffer(process.stdin) : await readText(process.stdin);
-  const content = typeof input === "string" ? input : docOf(input);
-  const edit = (doc: Doc): void => {
-    if (typeof content !== "string") return merge(content, doc, name);
-    if (typeof (contentOf(doc)[text!] ?? "") !== "string") {
-      const reason = `${JSON.stringify(text)} in ${name} is not a plain text: import an update instead`;
-      throw new CliError({ code: "usage", reason });
-    }
-    const root = doc.root(text!, SharedText);
-    doc.transact(() => {
-      root.delete(0, root.length);
-      // Normalize line endings, because editors count a line break as one character.
-      root.insert(0, content.replaceAll(/\r\n?/g, "\n"));
-    });
-  };
-  try {
-    await withDocument(name, flags, edit);
-  } catch (error) {
-    const fault = error instanceof CliError ? error.fault : undefined;
-    if (fault?.code !== "refused" || fault.reason !== DELETED) throw error;
-    await ask(flags, "/documents/recreate", { name }, v.unknown());
-    await withDocument(name, flags, edit);
-  }
+  if (flags.text === undefined) await replace(name, await buffer(process.stdin), flags);
+  else await replaceText(name, flags.text, await readText(process.stdin), flags);
   terminal.write(`${name} is stored\n`);
   return EXIT.fine;
 }
 
-/**
- * Merges `content` into a document. A merge never brings back what the document has deleted, because it remembers the ids.
- * @throws CliError if some of the content would be missing for that reason. The document is unchanged then.
- */
-function merge(content: Doc, doc: Doc, name: string): void {
-  const update = content.encode();
-  const merged = new Doc({ client: 0 });
-  merged.apply(mergeUpdates([doc.encode(), update]));
-  // The difference of a document from itself consists of its deletions.
-  const remaining = docOf(update);
-  remaining.apply(diffUpdate(merged.encode(), merged.stateVector()));
-  const isWhole = isDeepStrictEqual(contentOf(remaining), contentOf(content));
-  if (!isWhole && !includes(doc, erasureOf(doc))) {
-    const reason = `${name} has deleted or overwritten some of this content, which a merge cannot undo: import it under another name, or delete ${name} first`;
-    throw new CliError({ code: "usage", reason });
-  }
-  doc.apply(update);
-  // The document was empty, so nothing is lost if we give it exactly this content, under new ids.
-  if (!isWhole) revert(doc, content);
+/** Gives a document exactly the content of an export. That takes one request, so a refused import changes nothing. */
+async function replace(name: string, update: Uint8Array, flags: ImportFlags): Promise<void> {
+  const path = `/documents/${encodeURIComponent(name)}?as=update&schema=${flags.schema ?? 0}`;
+  const token = process.env["QUORATE_TOKEN"] ?? "";
+  const headers = token === "" ? {} : { Authorization: `Bearer ${token}` };
+  await operate(endpointsOf(flags, HTTP), path, update, (endpoint, _path, _body, options) =>
+    callOperation(endpoint, path, update, { ...options, headers, timeoutMs: IMPORT_MS }),
+  );
 }
 
-/** @throws CliError if the input is not a whole document as an update. */
-function docOf(update: Uint8Array): Doc {
-  try {
-    const doc = new Doc({ client: 0 });
-    doc.apply(update);
-    if (!doc.isWaiting) return doc;
-    throw new CliError({ code: "usage", reason: "the input is only a part of a document: import a whole export" });
-  } catch (error) {
-    if (!(error instanceof DocumentError || error instanceof MalformedInput)) throw error;
-    const reason = `the input is not a Yjs update (${error.message}); use --text for plain text`;
-    throw new CliError({ code: "usage", reason });
-  }
+/** Replaces one text as an editor would, so the other roots stay, and a deleted document refuses it. */
+function replaceText(name: string, rootName: string, text: string, flags: ImportFlags): Promise<void> {
+  return withDocument(name, flags, (doc) => {
+    if (typeof (contentOf(doc)[rootName] ?? "") !== "string") {
+      const reason = `${JSON.stringify(rootName)} in ${name} is not a plain text: import an update instead`;
+      throw new CliError({ code: "usage", reason });
+    }
+    const root = doc.root(rootName, SharedText);
+    doc.transact(() => {
+      root.delete(0, root.length);
+      // Normalize line endings, because editors count a line break as one character.
+      root.insert(0, text.replaceAll(/\r\n?/g, "\n"));
+    });
+  });
 }
 
 /** @throws CliError if there is no such document. */

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { SharedText } from "@quorate/crdt/document";
+import { SharedText, textOf } from "@quorate/crdt/document";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import { addressIn, Running } from "../harness.fixture.ts";
+import { addressIn, run, Running } from "../harness.fixture.ts";
 import { withDocument } from "./copy.ts";
 
 test("an export that is longer than a message and an entry of the log is imported", async (t) => {
@@ -15,8 +15,12 @@ test("an export that is longer than a message and an entry of the log is importe
     for (const letter of "abc") doc.root("text", SharedText).insert(0, letter.repeat(3 << 20));
   });
   let exported: Uint8Array = new Uint8Array();
-  await withDocument("a", at, (doc) => (exported = doc.encode()));
+  let text = "";
+  await withDocument("a", at, (doc) => ([exported, text] = [doc.encode(), textOf(doc)]));
   assert.ok(exported.length > 9 << 20);
-  await withDocument("copy", at, (doc) => doc.apply(exported));
-  await withDocument("copy", at, (doc) => assert.equal(Buffer.compare(doc.encode(), exported), 0));
+  const { stdout } = await run(["documents", "import", "copy", "--endpoints", at.endpoints], {
+    input: Buffer.from(exported),
+  });
+  assert.equal(stdout, "copy is stored\n");
+  await withDocument("copy", at, (doc) => assert.ok(textOf(doc) === text));
 });

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import { Doc, SharedText } from "@quorate/crdt/document";
+import { DocumentClient } from "@quorate/documents/client";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { addressIn, ask, run, Running } from "../harness.fixture.ts";
@@ -36,22 +40,60 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   await documents("delete", "notes", "--context", '{"tenant":"acme"}');
   assert.equal((await documents("ls")).stdout, "there are no documents\n");
   assert.match((await documents("export", "notes")).stderr, /document-deleted/);
-  await write("again");
-  assert.equal((await documents("export", "notes", "--text", "text")).stdout, "again");
+  assert.match((await write("again")).stderr, /document-deleted/);
+  assert.equal((await documents("ls")).stdout, "there are no documents\n");
+});
 
-  const backup = Buffer.from(await (await fetch(`http://${endpoint}/documents/notes`)).arrayBuffer());
-  await documents("delete", "notes");
-  await run(["documents", "import", "notes", ...at], { input: backup });
-  assert.equal((await documents("export", "notes", "--text", "text")).stdout, "again");
+test("an import gives a document exactly the export's content, and a refused one leaves it deleted", async (t) => {
+  const [directory, key] = [temporaryDirectory(t), "k".repeat(32)];
+  writeFileSync(join(directory, "key"), key);
+  const flags = [
+    "--data-dir",
+    join(directory, "data"),
+    "--port-base",
+    "0",
+    "--documents-key-file",
+    join(directory, "key"),
+  ];
+  const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
+  const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
+  const [at, name] = [["--endpoints", endpoint], "a/50% off?"];
+  const tokenOf = (claims: object): string => {
+    const text = [{ alg: "HS256" }, claims]
+      .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+      .join(".");
+    return `${text}.${createHmac("sha256", key).update(text).digest("base64url")}`;
+  };
+  const [writer, reader] = [tokenOf({ documents: "*" }), tokenOf({ documents: "*", access: "read" })];
+  const importing = (input: Uint8Array, token = writer, ...more: string[]) =>
+    run(["documents", "import", name, ...at, ...more], { input: Buffer.from(input), env: { QUORATE_TOKEN: token } });
+  const stored = async () => {
+    const doc = new Doc({ client: 0 });
+    doc.apply((await new DocumentClient({ endpoints: [endpoint], token: writer }).read(name))!);
+    return [doc.root("text", SharedText).toDelta(), doc.root("title", SharedText).toString()];
+  };
 
-  await write("other");
-  const importing = (input: Uint8Array) => run(["documents", "import", "notes", ...at], { input: Buffer.from(input) });
-  assert.match((await importing(backup)).stderr, /notes has deleted or overwritten some of this content/);
   const doc = new Doc({ client: 1 });
-  doc.root("title", SharedText).insert(0, "Menu");
-  const [whole, known] = [doc.encode(), doc.stateVector()];
-  doc.root("title", SharedText).insert(4, "s");
+  const text = doc.root("text", SharedText);
+  text.insert(0, "Menu", { bold: true });
+  const [backup, known, expected] = [doc.encode(), doc.stateVector(), [text.toDelta(), ""]];
+  text.format(0, 4, { bold: null });
+  doc.root("title", SharedText).insert(0, "Later");
+  await new DocumentClient({ endpoints: [endpoint], token: writer }).apply(name, doc.encode());
+  assert.equal((await importing(backup)).stdout, `${name} is stored\n`);
+  assert.deepEqual(await stored(), expected);
+
+  await ask("documents", "delete", name, ...at);
+  assert.match((await importing(backup, reader)).stderr, /may only read/);
   assert.match((await importing(doc.encode(known))).stderr, /only a part of a document/);
-  for (let round = 0; round < 2; round++) assert.equal((await importing(whole)).stdout, "notes is stored\n");
-  assert.deepEqual(JSON.parse((await documents("export", "notes", "--json")).stdout), { text: "other", title: "Menu" });
+  for (const input of ["", "plain text"])
+    assert.match((await importing(Buffer.from(input))).stderr, /not a Yjs update/);
+  assert.equal((await ask("documents", "ls", ...at)).stdout, "there are no documents\n");
+
+  for (let round = 0; round < 2; round++) {
+    assert.equal((await importing(backup, writer, "--schema", "2")).status, 0);
+    assert.deepEqual(await stored(), expected);
+  }
+  assert.match((await importing(doc.encode())).stderr, /edited with schema 2/);
+  assert.deepEqual(await stored(), expected);
 });

@@ -36,8 +36,10 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   overHttp(documents.command("export <name>").description("print a document as a Yjs update"))
     .option("--text [root]", "print its text instead, or only the text of one root")
     .action(async (name, flags) => onEnd(await (await load()).exportOne(name, flags, terminal)));
-  overHttp(documents.command("import <name>").description("merge a Yjs update from standard input into a document"))
-    .option("--text <root>", "read plain text instead, and replace the document's text of this name with it")
+  overHttp(
+    documents.command("import <name>").description("replace a document's content with an export from standard input"),
+  )
+    .option("--text <root>", "read plain text instead, and replace only the document's text of this name")
     .option("--schema <number>", "the schema version of the document's editors", Number)
     .action(async (name, flags) => onEnd(await (await load()).importOne(name, flags, terminal)));
   overHttp(documents.command("versions <name>").description("list the versions of a document")).action(

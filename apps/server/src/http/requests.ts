@@ -20,6 +20,8 @@ export interface RequestOptions {
   readonly tls?: ClientTls | HostTls | undefined;
   /** Path of the file that holds the operator token, if it is not in the default location. */
   readonly tokenFile?: string | undefined;
+  /** Headers to send instead of the operator's token, for a request that an ordinary client makes. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export type StatusResult = { readonly type: "report"; readonly report: NodeReport } | NoAnswer;
@@ -177,7 +179,7 @@ async function exchange(
   body: object | undefined,
   options: RequestOptions,
 ): Promise<{ readonly status: number; readonly value: unknown }> {
-  const headers = body && operatorHeaders(endpoint, options.tokenFile);
+  const headers = options.headers ?? (body && operatorHeaders(endpoint, options.tokenFile));
   const client = await clientFor(endpoint, options);
   const response = await client.send(endpoint, path, body, options.timeoutMs, headers);
   const value = parseJson(response.text);

@@ -43,7 +43,8 @@ export class JsonClient {
   }
 
   /**
-   * Sends a POST to the node at `host:port` or `unix:path`, or a GET if there is no body.
+   * Sends a POST to the node at `host:port` or `unix:path`, or a GET if there is no body. A body of bytes is
+   * uploaded as it is, with a PUT.
    * @throws Error with the code `ETIMEDOUT` if the whole response does not arrive within `waitMs`. The node may still
    *   have received the request.
    */
@@ -102,14 +103,15 @@ export class JsonClient {
     const socketPath = target !== undefined && "path" in target ? target.path : undefined;
     const host = socketPath === undefined ? endpoint : "localhost";
     const url = `${isSecure ? "https" : "http"}://${host}${path}`;
-    const method = body === undefined ? "GET" : "POST";
-    const headers = { "Content-Type": "application/json", ...more };
+    const isUpload = body instanceof Uint8Array;
+    const method = body === undefined ? "GET" : isUpload ? "PUT" : "POST";
+    const headers = { "Content-Type": isUpload ? "application/octet-stream" : "application/json", ...more };
     const attempt = address && resolver.attempt(address);
     const options = { agent, headers, method, socketPath, ...attempt?.options };
     const request = (isSecure ? https : http).request(url, options);
     request.once("error", () => attempt?.fail());
     if (!this.keepAlive && attempt !== undefined) limitConnecting(request, attempt);
-    return request.end(body && JSON.stringify(body));
+    return request.end(isUpload ? body : body && JSON.stringify(body));
   }
 }
 

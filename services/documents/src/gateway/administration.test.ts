@@ -159,13 +159,3 @@ test("each version can be restored, also if the time of the log has stood still"
   assert.equal((await administration.restore("a", beforeRestore.timeMs)).type, "done");
   assert.equal(stored(), "bad text");
 });
-
-test("a deleted document is created again for an import, however often it was replaced before", async (t) => {
-  const { administration, store } = await withVersion(t);
-  for (let round = 0; round < 2; round++) {
-    await administration.replace("a", { text: "new" });
-    await administration.delete("a");
-    assert.equal((await administration.recreate("a")).type, "done");
-    assert.equal(store.isDeleted("a"), false);
-  }
-});

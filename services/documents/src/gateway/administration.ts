@@ -1,7 +1,7 @@
 /** The operator's commands for documents: list, keep, restore and remove versions, replace, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
-import { type Doc, DocumentError, mergeUpdates } from "@quorate/crdt/document";
+import { type Doc, DocumentError } from "@quorate/crdt/document";
 import type { Clock, Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
@@ -168,13 +168,6 @@ export class Administration {
       if (!isKnown && !mayBeMissing) return reply({ type: "refused", reason: `there is no document ${name}` });
       this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply, mayBeMissing));
     });
-  }
-
-  /** Lets a deleted document take edits again. If somebody else has created it meanwhile, their content stays. */
-  async recreate(name: string): Promise<Answer<undefined>> {
-    const restores = await this.read(name, () => this.documents.documents.get(name)?.restores ?? 0);
-    if (restores.type !== "done") return restores;
-    return this.execute({ type: "replace", name, restores: restores.value, update: mergeUpdates([]) });
   }
 
   /** Closes a user's sessions on all nodes. No later edit from those sessions is stored. */

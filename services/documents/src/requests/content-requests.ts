@@ -17,9 +17,10 @@ import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
 import { type EditOutcome, STORAGE_FULL } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
+import { copyOf } from "../hooks/readable.ts";
 import type { Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { differenceOf } from "../state/restoring.ts";
+import { differenceOf, replacing } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import { type Hindrance, unreached } from "../storage/loading.ts";
 
@@ -28,6 +29,8 @@ export interface ContentRequest {
   readonly query: URLSearchParams;
   /** An update to apply, JSON text to write, or undefined for a read. */
   readonly body?: Uint8Array | string | undefined;
+  /** Whether the update in `body` is a whole document that replaces the content, instead of being merged into it. */
+  readonly isReplacement?: boolean;
   readonly author?: Author | undefined;
 }
 
@@ -62,7 +65,7 @@ export class ContentRequests {
    * {@link close}.
    */
   private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
-  /** For each document, the latest write of JSON that has no answer yet. */
+  /** For each document, the latest write or replacement that has no answer yet. */
   private readonly writes = new Map<string, Promise<unknown>>();
 
   constructor(documents: DocumentStore, gateway: DocumentGateway) {
@@ -105,7 +108,8 @@ export class ContentRequests {
     try {
       const { body } = request;
       if (body === undefined) return this.read(request);
-      return await (typeof body === "string" ? this.write(request, body) : this.apply(request, body));
+      if (typeof body === "string") return await this.writeJson(request, body);
+      return await (request.isReplacement === true ? this.replace(request, body) : this.apply(request, body));
     } catch (error) {
       if (isInvalid(error)) return refusal("badRequest", error.message);
       if (!(error instanceof ValueLost)) throw error;
@@ -134,12 +138,8 @@ export class ContentRequests {
     });
   }
 
-  /**
-   * Changes a document to match the given JSON, by storing the difference. If two writes compute their differences
-   * from the same state, the log refuses the second, which starts again. To keep that rare, those of this node take turns.
-   */
-  private async write(request: ContentRequest, text: string): Promise<Answer> {
-    const { name } = request;
+  /** Changes a document to match the given JSON, by storing the difference. */
+  private async writeJson(request: ContentRequest, text: string): Promise<Answer> {
     let content: Json;
     try {
       content = JSON.parse(text) as Json;
@@ -147,11 +147,35 @@ export class ContentRequests {
       return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
     }
     if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
+    return this.write(request, (doc) => changeTo(content, doc.encode()));
+  }
+
+  /** Gives a document exactly the content of the document that `state` encodes, with the same edit as `documents.replace`. */
+  private async replace(request: ContentRequest, state: Uint8Array): Promise<Answer> {
+    let wanted: Doc;
+    try {
+      const fault = this.gateway.editing.faultOfCopy(state);
+      if (fault !== undefined) return answerOf(fault);
+      wanted = copyOf(state);
+    } catch (error) {
+      if (!isInvalid(error)) throw error;
+      return refusal("badRequest", `the content is not a Yjs update that can be imported: ${error.message}`);
+    }
+    if (wanted.isWaiting) return refusal("badRequest", "the update is only a part of a document: send a whole export");
+    return this.write(request, (doc) => replacing(doc, wanted, randomInt(1, 2 ** 32)));
+  }
+
+  /**
+   * Stores the update that `change` computes from the document, and creates the document even if it was deleted. If two writes compute
+   * their updates from the same state, the log refuses the second, which starts again. To keep that rare, those of this node take turns.
+   */
+  private async write(request: ContentRequest, change: (doc: Doc) => Uint8Array): Promise<Answer> {
+    const { name } = request;
     const earlier = this.writes.get(name);
     const run = async (): Promise<Answer> => {
       const hindrance = earlier && (await this.catchUp(name));
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
-      return await this.writeNow(request, content);
+      return await this.writeNow(request, change);
     };
     const turn = (earlier ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
@@ -162,11 +186,11 @@ export class ContentRequests {
     }
   }
 
-  private async writeNow(request: ContentRequest, content: Json): Promise<Answer> {
+  private async writeNow(request: ContentRequest, change: (doc: Doc) => Uint8Array): Promise<Answer> {
     const [{ name }, { editing }] = [request, this.gateway];
     while (this.waiting !== undefined) {
       if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
-      const update = changeTo(content, this.documents.read(name).encode());
+      const update = change(this.documents.read(name));
       if (!editing.isDeleted(name) && editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
       const outcome = await new Promise<EditOutcome | undefined>((reply) =>
         editing.write(editOf(request, update), reply),

@@ -76,8 +76,9 @@ async function answerAllowed(
   }
   const hindrance = await requests.catchUp(name);
   if (hindrance !== undefined) return refusalOf(hindrance);
-  const body = method === "PUT" ? new TextDecoder().decode(update) : update;
-  return requests.answer({ name, query, body, author: admitted.author });
+  const isReplacement = method === "PUT" && query.get("as") === "update";
+  const body = method === "PUT" && !isReplacement ? new TextDecoder().decode(update) : update;
+  return requests.answer({ name, query, body, isReplacement, author: admitted.author });
 }
 
 /** Returns the answer for a client that was not admitted, or that wants to write but may only read. */
