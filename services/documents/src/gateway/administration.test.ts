@@ -159,3 +159,14 @@ test("each version can be restored, also if the time of the log has stood still"
   assert.equal((await administration.restore("a", beforeRestore.timeMs)).type, "done");
   assert.equal(stored(), "bad text");
 });
+
+test("removing a version of an unloaded document does nothing", async (t) => {
+  const { documents: store, group, server } = await startDocuments(t);
+  await server.administration.replace("a", { text: "old" });
+  const edited = store.changes.pending.get("a");
+  const receipts = edited === undefined ? [] : [{ name: "a", version: edited.version }];
+  await group.execute(encode(commandCodec, { type: "delivered", receipts }));
+  await group.execute(encode(commandCodec, { type: "drop", name: "a" }));
+  assert.equal(store.isLoaded("a"), false);
+  assert.equal((await server.administration.removeVersion("a", 1)).type, "done");
+});

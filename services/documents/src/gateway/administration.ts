@@ -131,7 +131,12 @@ export class Administration {
 
   /** Removes a version. It is no error if the document lacks it, so that the call can be repeated. */
   removeVersion(name: string, versionMs: number): Promise<Answer<undefined>> {
-    return this.execute({ type: "removeVersion", name, versionMs });
+    return new Promise((resolve) => {
+      this.log.execute({ type: "removeVersion", name, versionMs }, (outcome) => {
+        // Unloading has removed all of the document's versions.
+        resolve(isRefused(outcome, "unloaded") ? { type: "done", value: undefined } : answerOf(outcome));
+      });
+    });
   }
 
   /**

@@ -126,3 +126,11 @@ test("content that was replaced takes no room, and a full document is not measur
   send();
   assert.equal(lackAt(30_000), "");
 });
+
+test("automatic versions do not count towards the limit of labelled ones", () => {
+  const { type, keep, versions } = withVersions();
+  type("a");
+  for (let at = 0; at < 5; at++) keep("");
+  for (let at = 0; at < 100; at++) assert.equal(keep(`${at}`).type, "done");
+  assert.equal(versions().length, 105);
+});
