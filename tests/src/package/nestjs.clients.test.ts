@@ -9,6 +9,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
+import { connect } from "quorate";
 
 import { filesOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
@@ -51,6 +52,15 @@ before(async () => {
 });
 after(() => installed.remove());
 
+/** Asks for one invoice after another until a request fails. Returns how many were answered. */
+async function invoicesFrom(url: string): Promise<number> {
+  for (let count = 0; ; count++) {
+    const response = await fetch(`${url}/invoices`, { method: "POST" }).catch(() => undefined);
+    if (!response?.ok) return count;
+    await response.text();
+  }
+}
+
 test("two instances get the client injected, share a lock and a job, and finish its run on SIGTERM before any module closes", async (t) => {
   const node = installed.start("npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd");
   atEnd(t, () => node.killed());
@@ -74,7 +84,16 @@ test("two instances get the client injected, share a lock and a job, and finish 
 
   const runs = () => instances.flatMap(({ stdout }) => stdout.match(/cleaning up for \d+/g) ?? []);
   await until("the job has run", () => runs().length > 0, COMMAND_MS);
+
+  // Callers that keep their connections busy must get an answer for every number that is issued during the shutdown.
+  const callers = instances.flatMap(({ stdout }) =>
+    [1, 2].map(() => invoicesFrom(/listening at (\S+)/.exec(stdout)![1]!)),
+  );
+  await using q = connect(endpoint);
+  await until(async () => Number(await q.get("last-invoice")) > 20);
   await Promise.all(instances.map((instance) => instance.terminate()));
+  const answers = (await Promise.all(callers)).reduce((sum, count) => sum + count, numbers.length);
+  assert.equal(Number(await q.get("last-invoice")), answers);
   assert.deepEqual(runs(), [...new Set(runs())]);
   for (const { stdout } of instances) {
     assert.match(stdout, /the client is closed\nthe pool has ended/);
