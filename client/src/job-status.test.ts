@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { JobRecord } from "./job-record.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { connect } from "./index.ts";
+import { type JobRecord, recordKey } from "./job-record.ts";
 import { jobStatus, type JobStatus, type ListedJob, listKey } from "./job-status.ts";
+import { RecordingLogger } from "./suites/logger.fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -26,4 +30,14 @@ test("a run that begins while the job is being described is not taken for interr
   const { running, lastRun } = await statusOf(entry, first, { ...first, due: HOUR_MS, id: "second" });
   assert.deepEqual([running?.due, lastRun], [HOUR_MS, undefined]);
   assert.equal((await statusOf(entry, first, first)).lastRun?.outcome, "interrupted");
+});
+
+test("many jobs are all described, and a job is listed again after the store was emptied", async () => {
+  await using q = connect("memory://many-jobs", { logger: new RecordingLogger() });
+  const count = async (): Promise<number> => (await q.jobs({ prefix: "" })).filter(({ lastRun }) => lastRun).length;
+  for (let i = 0; i < 40; i++) void q.every(`job-${i}`, 200, () => {});
+  await until(async () => (await count()) === 40);
+  // Under its lock, a job can neither be running nor write its record again.
+  await q.lock("job-0", () => Promise.all([listKey("job-0"), recordKey("job-0")].map((key) => q.delete(key))));
+  await until(async () => (await count()) === 40);
 });

@@ -89,6 +89,9 @@ export interface ConnectOptions {
   readonly useTimeline?: boolean | undefined;
 }
 
+/** `jobs` reads this many at a time. On PostgreSQL all reads share one connection, so more would hold up the client's other calls. */
+const JOBS_AT_ONCE = 16;
+
 const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   tls: true,
   user: true,
@@ -464,7 +467,11 @@ export class Quorate {
       };
       const keys = typeof names === "string" ? listKey(names) : { prefix: listKey(names.prefix) };
       const { entries } = await service.read(keys, undefined, limit);
-      const jobs = await Promise.all(entries.map(({ key, value }) => jobStatus(key, value, source)));
+      const jobs: JobStatus[] = [];
+      for (let at = 0; at < entries.length; at += JOBS_AT_ONCE) {
+        const some = entries.slice(at, at + JOBS_AT_ONCE);
+        jobs.push(...(await Promise.all(some.map(({ key, value }) => jobStatus(key, value, source)))));
+      }
       return jobs.toSorted((a, b) => (a.name < b.name ? -1 : 1));
     };
     return this.track(this.request("jobs", options, describe));

@@ -1,6 +1,7 @@
 /** Follows docs/guides/postgres.md with the packed package. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
@@ -196,6 +197,13 @@ test("quorate jobs and the guide's health check notice a job that has failed, an
   assert.match(
     listed,
     /^forgotten +every 1 min +no run yet .* \(\d+ min \d+ s ago\)\nreport .*1970\S+ +failed +\d+ m?s +web-1 /m,
+  );
+  let runs = 0;
+  void q.every("busy", 50, ({ signal }) => runs++ === 0 || once(signal, "abort"));
+  await until(() => runs === 2);
+  assert.match(
+    await installed.succeeds(`${QUORATE} jobs busy --endpoints ${url}`),
+    /^busy .* succeeded .*\n .* running /m,
   );
   await installed.succeeds(`${QUORATE} kv del quorate.jobs/forgotten --endpoints ${url}`);
   assert.deepEqual(JSON.parse(await installed.succeeds(`${QUORATE} jobs f --json --endpoints ${url}`)), []);

@@ -157,6 +157,10 @@ test("jobs have their last run and their next due time", async () => {
   stop.abort();
   await Promise.all(jobs);
   await page.locator("#jobs-etcd tr", { hasText: /import.*was interrupted/ }).waitFor();
+  // This is what an instance leaves that has died during a run: the run is claimed, and nobody holds the job's lock.
+  const abandoned = { due: 0, missed: 0, state: "claimed", id: "1", startedAt: 0, instance: "web-2" };
+  await etcd.put("billing/invoices.schedule/last-run", JSON.stringify(abandoned));
+  await page.locator("#jobs-etcd tr", { hasText: /billing.invoices.*was interrupted.*web-2/ }).waitFor();
 });
 
 test("locks have their holders and waiters by name, and the charts have axes", async (t) => {
