@@ -138,6 +138,21 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       assert.match(await cluster.serf("q1", "leave", auth), /Graceful leave complete/);
     }));
 
+  test("the serf command prints why the agent has refused a request", () =>
+    SerfCluster.with(async (cluster) => {
+      const key = "cg8StVXbQJ0gPvMd9o7yrg==";
+      await cluster.start("q", "q1", { flags: [cluster.configuration({ encrypt_key: key })] });
+      const refusal = async (command: string, flag: string): Promise<string> => {
+        const { status, stdout, stderr } = await cluster.try("q1", command, flag);
+        assert.equal(status, 1);
+        return stdout + stderr;
+      };
+      for (const flag of ["-list", `-install=${key}`, `-use=${key}`, `-remove=${key}`]) {
+        assert.match(await refusal("keys", flag), /this agent has no RPC password/);
+      }
+      assert.match(await refusal("members", "-name=("), /Failed to compile regex/);
+    }));
+
   test("of two agents with one name the later one stops", () =>
     SerfCluster.with(async (cluster) => {
       await cluster.start("r", "r1");

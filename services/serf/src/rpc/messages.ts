@@ -240,3 +240,30 @@ export const replies: { readonly [R in keyof Replies]: Pack<Replies[R]> } = {
   }),
   log: record<Replies["log"]>({ log: ["Log", text] }),
 };
+
+export const NO_COORDINATE: Coordinate = { vector: [], error: 0, adjustment: 0, height: 0 };
+
+type ReplyBody = readonly [Pack<unknown>, unknown];
+
+function body<R extends keyof Replies>(reply: R, value: Replies[R]): ReplyBody {
+  return [replies[reply], value];
+}
+
+const NO_MEMBERS = body("members", { members: [] });
+const NO_KEYS = body("keys", { messages: new Map(), keys: new Map(), numNodes: 0, numErr: 0, numResp: 0 });
+
+/**
+ * The body that follows an error, for each command whose reply has a body. In Serf's protocol, a refusal has the same form
+ * as a success. The only exception is "Authentication required", which never has a body.
+ */
+export const EMPTY_REPLIES: ReadonlyMap<string, ReplyBody> = new Map([
+  ["join", body("join", { num: 0 })],
+  ["members", NO_MEMBERS],
+  ["members-filtered", NO_MEMBERS],
+  ["stats", body("stats", new Map())],
+  ["get-coordinate", body("coordinate", { coord: NO_COORDINATE, ok: false })],
+  ["install-key", NO_KEYS],
+  ["use-key", NO_KEYS],
+  ["remove-key", NO_KEYS],
+  ["list-keys", NO_KEYS],
+]);

@@ -13,7 +13,7 @@ import { type LogHub, SERF_LEVELS, type SerfLevel } from "../agent/log-hub.ts";
 import { agentStats } from "../agent/stats.ts";
 import { COMMANDS } from "./commands.ts";
 import type { Connection, Request } from "./connection.ts";
-import { type BodyCommand, type BodyOf, replies } from "./messages.ts";
+import { type BodyCommand, type BodyOf, EMPTY_REPLIES, NO_COORDINATE, replies } from "./messages.ts";
 import { memberFilter } from "./member-filter.ts";
 
 const VERSION = 1;
@@ -34,8 +34,6 @@ export interface SessionOptions {
   /** Called after a client has made the agent leave the cluster. */
   readonly onLeft: () => void;
 }
-
-const NO_COORDINATE = { vector: [], error: 0, adjustment: 0, height: 0 };
 
 export class Session {
   private readonly options: SessionOptions;
@@ -72,8 +70,7 @@ export class Session {
     }
     if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
     if (COMMANDS.get(command) === "operator" && !this.isOperator) {
-      // Use exactly this error text. After any other error, Serf's client would wait for a reply body, and none is sent
-      // here.
+      // Serf's client recognises exactly this error text, and expects no body after it.
       this.connection.reply(seq, "Authentication required");
       return true;
     }
@@ -81,7 +78,7 @@ export class Session {
       return await this.perform(command, seq, body);
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
-      this.connection.reply(seq, error.message);
+      this.connection.reply(seq, error.message, EMPTY_REPLIES.get(command));
       return true;
     }
   }
@@ -111,8 +108,11 @@ export class Session {
         await agent.forceLeave(node, prune);
         return done();
       }
-      case "join":
-        return this.join(seq, of(command));
+      case "join": {
+        const { existing, replay } = of(command);
+        this.connection.reply(seq, "", [replies.join, { num: await agent.join(existing, replay) }]);
+        return true;
+      }
       case "members":
         this.connection.reply(seq, "", [replies.members, { members: agent.members() }]);
         return true;
@@ -188,20 +188,6 @@ export class Session {
     this.connection.reply(seq, right ? "" : "Invalid authentication token");
     // If an authenticated client sends a wrong password, close the connection, which also ends its subscriptions.
     return right || authKey === undefined || !this.isAuthenticated;
-  }
-
-  /** Handles `join`. As in Serf, the reply has a body even if it reports an error. */
-  private async join(seq: number, { existing, replay }: BodyOf<"join">): Promise<true> {
-    let num = 0;
-    let failure = "";
-    try {
-      num = await this.options.agent.join(existing, replay);
-    } catch (error) {
-      if (!(error instanceof AgentError)) throw error;
-      failure = error.message;
-    }
-    this.connection.reply(seq, failure, [replies.join, { num }]);
-    return true;
   }
 
   private changedTags({ tags, deleteTags }: BodyOf<"tags">): Tags {
