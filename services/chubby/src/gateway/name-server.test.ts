@@ -38,10 +38,28 @@ test("files in /dns answer DNS queries", async (t) => {
   const some = await resolver.resolve4("many.example");
   // A packet has 512 bytes. The header takes 12, the question 18, and each answer 28.
   assert.equal(some.length, 17);
-  assert.deepEqual(some, many.slice(0, some.length));
+  assert.equal(many.filter((address) => some.includes(address)).length, 17);
   // Only the first 4 KiB of a file are read, and they end in the middle of this address.
   create(5, "/dns/late.example", `${"\n".repeat(4088)}10.0.0.123`);
   await assert.rejects(resolver.resolve4("late.example"), { code: "ENODATA" });
+
+  // Each server comes first in some answer, both if all of them fit into a packet and if only ten do.
+  const servers = Array.from({ length: 20 }, (_, i) => `10.1.0.${i}`);
+  for (const [i, address] of servers.entries()) create(10 + i, `/dns/api.prod.internal.example.com/${i}`, address);
+  for (const [name, all] of [
+    ["web.example", ["10.0.0.2", "10.0.0.3"]],
+    ["api.prod.internal.example.com", servers],
+  ] as const) {
+    const firsts = new Set<string>();
+    // The chance that 1,000 fair draws miss a server is below 1e-20.
+    for (let i = 0; i < 1000 && firsts.size < all.length; i++) {
+      // Use a new resolver each time, because a resolver may cache its answers.
+      const fresh = new Resolver();
+      fresh.setServers(resolver.getServers());
+      firsts.add((await fresh.resolve4(name))[0]!);
+    }
+    assert.deepEqual(firsts, new Set(all));
+  }
 });
 
 test("a query without a port to answer to is ignored", async (t) => {

@@ -3,6 +3,7 @@
  * port. If it is a directory, all files in it count, so each server of a service can register its own ephemeral file.
  */
 
+import { randomInt } from "node:crypto";
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { isIPv4, isIPv6 } from "node:net";
 
@@ -15,7 +16,7 @@ const DIRECTORY = "/dns";
 const TTL = 2;
 /** Maximum size of a DNS response over UDP. */
 const PACKET_BYTES = 512;
-/** Only this many bytes are read from the start of a file, since a response has room for just a few dozen addresses. */
+/** Only this many bytes are read from the start of a file, which limits the work for one query. */
 const READ_BYTES = 4096;
 const HEADER_BYTES = 12;
 const SERVER_FAILURE = 2;
@@ -94,18 +95,25 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
     if (type === "AAAA" && isIPv6(host)) return [{ ...about, type, data: host }];
     return type === "TXT" ? [{ ...about, type, data: line.slice(0, 255) }] : [];
   });
-  const answers = fitting(found, PACKET_BYTES - encodingLength(common));
+  const answers = draw(found, PACKET_BYTES - encodingLength(common));
   return encode({ ...common, flags: AUTHORITATIVE_ANSWER, answers });
 }
 
-/** Returns as many of the answers as fit into `bytes`. A partial list of addresses serves the client just as well. */
-function fitting(answers: readonly Answer[], bytes: number): Answer[] {
+/**
+ * Draws answers at random until the next one would not fit into `bytes`, and removes them from `answers`. Many clients
+ * use only the first address, and a packet may not hold all, so a fixed order would leave some servers without traffic.
+ * The response is not marked as truncated, because resolvers would then retry over TCP, which this server does not offer.
+ */
+function draw(answers: Answer[], bytes: number): Answer[] {
+  const drawn: Answer[] = [];
   let left = bytes;
-  const end = answers.findIndex((each) => {
-    left -= encodingLength({ answers: [each] }) - HEADER_BYTES;
-    return left < 0;
-  });
-  return end < 0 ? [...answers] : answers.slice(0, end);
+  while (answers.length > 0) {
+    const answer = answers.splice(randomInt(answers.length), 1)[0]!;
+    left -= encodingLength({ answers: [answer] }) - HEADER_BYTES;
+    if (left < 0) break;
+    drawn.push(answer);
+  }
+  return drawn;
 }
 
 /**
