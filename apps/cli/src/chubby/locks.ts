@@ -33,11 +33,13 @@ export class ChubbyLocks implements LockClient {
     try {
       const lock = await acquire(cell, path, options);
       const { value, signal } = options;
-      const isHeld = (): boolean => lock.isHeld;
+      // A jeopardy stops the work, so it counts as a loss even if the session survives it.
+      const { signal: held } = lock;
+      const isHeld = (): boolean => lock.isHeld && !held.aborted;
       if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value, { signal })))) throw lost(path);
       // Do not start the work if the caller has cancelled. The work gets only the lock's signal, so nothing would stop it.
       signal.throwIfAborted();
-      const result = await work({ token: lock.generation, signal: lock.signal });
+      const result = await work({ token: lock.generation, signal: held });
       if (!isHeld()) throw lost(path);
       return result;
     } catch (error) {

@@ -42,15 +42,18 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { base64Of, checkAcl, modeOf, withLimit } from "./arguments.ts";
 import { WakingClock } from "./clock.ts";
-import { ChubbyError, closed, hasReason, isRead } from "./errors.ts";
+import { ChubbyError, closed, hasReason, isRead, refusal } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import { ANSWER_MS, LiveSession, type SessionEvent, type SessionListener } from "./live-session.ts";
-import { type JsonAnswer, MasterClient, type MasterOptions } from "./master-client.ts";
+import { type JsonAnswer, MasterClient, type MasterOptions, untilAnswered } from "./master-client.ts";
 import { ACQUIRE_OPTIONS, type AcquireOptions, type FileCalls, type FileContents, OpenFile } from "./open-file.ts";
 
 export interface ChubbyOptions extends MasterOptions {
   readonly onEvent?: ((event: SessionEvent) => void) | undefined;
-  /** How long a call waits for a master, in milliseconds, unless it has its own `timeoutMs`. Default: the grace period of sessions, 45 s. */
+  /**
+   * How long a call waits for a master, in milliseconds, unless it has its own `timeoutMs`. It does not limit the wait for
+   * a lock. Default: the grace period of sessions, 45 s.
+   */
   readonly timeoutMs?: number | undefined;
   /** The cell's session settings. Pass them only if the nodes do not use the defaults. */
   readonly settings?: SessionSettings | undefined;
@@ -62,6 +65,10 @@ export interface OpenFileOptions extends CallOptions {
   /** The rights to open the file with. Default: `read` and `write`, which includes locking. */
   readonly rights?: readonly Right[] | undefined;
   readonly interests?: readonly Interest[] | undefined;
+  /**
+   * Receives the events that `interests` selects. It also receives `handleInvalid` when the file is deleted or the session
+   * expires. That is the handle's last event, so open the file again to keep watching it.
+   */
   readonly onEvent?: ((event: EventName, path: string) => void) | undefined;
   /**
    * The lock-delay: if this client is lost while it holds the lock, nobody can take the lock for this long. At most a
@@ -308,6 +315,8 @@ export class Chubby {
       ...(contents !== undefined && { contents: base64Of(contents) }),
     });
     if (answer.type !== "opened") throw new Error(`unexpected response to open: ${answer.type}`);
+    // If the session has expired meanwhile, the handle is invalid already, and nothing would tell its listener.
+    if (session.hasExpired) throw refusal("open", "expired", `the session expired while ${path} was opened`);
     const { isCreated, instance } = answer;
     const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);
@@ -336,10 +345,10 @@ export class Chubby {
   }
 
   /**
-   * Waits for a lock, across session expiries and master failovers. The file is created if necessary. The lock belongs
+   * Waits for a lock, across outages, failovers and session expiries. The file is created if necessary. The lock belongs
    * to this client, not to the call: further calls for the same path return the same lock, and releasing it releases it
    * for all of them.
-   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master answers,
+   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master has answered by then,
    *   or a reason such as `permission` if the cell refuses the lock. The file may have been created. If the failed call has
    *   obtained the lock, the client releases it.
    * @example
@@ -373,8 +382,8 @@ export class Chubby {
 
   /**
    * Writes a file, such as the current leader's address, but only while `lock` is held. So a delayed write cannot
-   * overwrite what the lock's next holder has written. Resolves to whether the lock is still held. If it is not, the
-   * write may or may not have happened before the lock was lost.
+   * overwrite what the lock's next holder has written. Resolves to whether the lock is certainly still held. If it is
+   * not, the write may or may not have happened.
    * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
    *   may have been written, or may still be while the lock is held.
    * @example
@@ -445,7 +454,7 @@ export class Chubby {
 
   private async endSession(): Promise<void> {
     this.isClosed = true;
-    this.endLocks();
+    for (const file of this.files.values()) file.endLock();
     await this.live?.close();
     this.master.close();
   }
@@ -510,16 +519,20 @@ export class Chubby {
   }
 
   private async begin(limit: Limit | undefined): Promise<LiveSession> {
-    this.files.clear();
     this.locks.clear();
     const listener: SessionListener = {
       onSession: (event) => {
         if (event === "failover") this.checkLocks();
-        else if (event !== "safe") this.endLocks();
+        else if (event === "jeopardy") for (const file of this.files.values()) file.suspendLock();
+        else if (event === "safe") for (const file of this.files.values()) file.resumeLock();
+        else this.invalidateFiles();
         notify(this.calls.logger, "the onEvent listener", () => this.onEvent?.(event));
       },
       onHandle: ({ handle, event, path }: HandleEvent) => {
-        this.files.get(handle)?.notify(event, path);
+        const file = this.files.get(handle);
+        // An invalid handle gets no further events, not even when its session expires.
+        if (event === "handleInvalid") this.files.delete(handle);
+        file?.notify(event, path);
       },
     };
     const live = await LiveSession.begin(this.master, this.settings, this.clock, this.timeoutMs, listener, limit);
@@ -533,7 +546,13 @@ export class Chubby {
 
   private fileFor(path: string, options: OpenFileOptions, limit: Limit | undefined): LockFile {
     // The last call that fails closes the file, so the limit only has to stop the retries.
-    const open = () => this.openHandle(this.newHandle(), path, { ...options, create: options.create ?? "may" }, limit);
+    const open = (): Promise<OpenFile> => {
+      const handle = this.newHandle();
+      return untilAnswered(
+        () => this.openHandle(handle, path, { ...options, create: options.create ?? "may" }, limit),
+        limit,
+      );
+    };
     const used = this.locks.get(path) ?? { opening: open(), limit, calls: 0 };
     used.calls++;
     if (this.locks.get(path) === used) return used;
@@ -568,8 +587,11 @@ export class Chubby {
     for (const file of this.files.values()) void file.checkLock().catch(() => {});
   }
 
-  private endLocks(): void {
-    for (const file of this.files.values()) file.endLock();
+  /** Tells every handle that it has ended with its session (Burrows 2006, §2.5). */
+  private invalidateFiles(): void {
+    const files = [...this.files.values()];
+    this.files.clear();
+    for (const file of files) file.notify("handleInvalid", file.path);
   }
 }
 

@@ -16,7 +16,7 @@ export class HeldLock {
   private readonly isCertain: () => boolean;
   private readonly giveUp: () => Promise<void>;
   private readonly timeoutMs: number;
-  private readonly controller = new AbortController();
+  private controller = new AbortController();
   /** The release is sent only once, because another might free the lock after this client has acquired it again. */
   private released: Promise<void> | undefined;
   private closing: Promise<unknown> | undefined;
@@ -44,13 +44,16 @@ export class HeldLock {
 
   /**
    * Whether the lock is certainly held now. Read this right before each action, since the process may have been paused.
+   * It is false while the session is in jeopardy, and true again once the session is safe, because the cell has then kept
+   * the lock for you. If you do not want to carry on, release the lock.
    */
   get isHeld(): boolean {
     return !this.controller.signal.aborted && this.isCertain();
   }
 
   /**
-   * Aborts once the lock is given up, lost, or no longer certain.
+   * Aborts once the lock is given up, lost, or no longer certain. If the lock survives a jeopardy, this property holds a
+   * new signal afterwards.
    * @example
    * await fetch(url, { headers: { sequencer: lock.sequencer }, signal: lock.signal });
    */
@@ -90,6 +93,11 @@ export class HeldLock {
   /** @internal */
   end(): void {
     detached(() => this.controller.abort());
+  }
+
+  /** @internal */
+  resume(): void {
+    if (this.controller.signal.aborted) this.controller = new AbortController();
   }
 
   private releaseOnce(): Promise<void> {

@@ -10,7 +10,7 @@ import type { MasterClient } from "./master-client.ts";
  * A change in the state of a client's session.
  *
  * - `jeopardy`: the lease has expired and no master answers. Locks may be lost.
- * - `safe`: a master has renewed the lease after all.
+ * - `safe`: a master has renewed the lease after all, and the locks are held again.
  * - `expired`: the session is over, and its locks and handles with it.
  * - `failover`: there is a new master. Events may have been lost.
  */
@@ -133,8 +133,9 @@ export class LiveSession {
         const answer = await this.master.call("keepAlive", Infinity, request);
         if (answer.type === "renewed") {
           const events = this.session.renewed(this.clock.now(), sentAt, answer);
-          this.observe();
+          // Deliver the events first, so that a lock that was broken during a jeopardy is not resumed.
           for (const event of events) this.listener.onHandle(event);
+          this.observe();
         } else if (answer.type === "failover") {
           this.session.follow(answer.epoch);
           this.listener.onSession("failover");
@@ -154,7 +155,9 @@ export class LiveSession {
     const state = this.session.state(now);
     const before = this.state;
     this.state = state;
-    if (state !== "expired") {
+    // An expiry is final. If a late renewal revived the session, the cell would keep locks that this client has ended.
+    if (state === "expired") this.session.expire();
+    else {
       // Keep each timer short, because timers stand still while the machine is suspended.
       const waitMs = Math.min(MOST_WAIT_MS, Math.ceil(this.session.remainingMs(now)) + 1);
       this.timer = setTimeout(() => this.observe(), waitMs);

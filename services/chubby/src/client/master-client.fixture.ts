@@ -20,9 +20,11 @@ export function masterOf(owner: object): Master {
   return Reflect.get(owner, "master") as Master;
 }
 
-/** Cuts a client off, so that it reaches no node from now on. */
-export function cutOff(client: object): void {
+/** Cuts a client off, so that it reaches no node from now on. Returns a function that ends the outage. */
+export function cutOff(client: object): () => void {
   const { failover, route } = masterOf(client).connections;
+  const { endpoints } = failover;
   failover.endpoints = ["127.0.0.1:1"];
   route.connection.close();
+  return () => void (failover.endpoints = endpoints);
 }

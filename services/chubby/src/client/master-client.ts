@@ -6,13 +6,14 @@ import {
   Failover,
   type Limit,
   NodeFailure,
+  pause,
   QuorateError,
   requestMs,
 } from "@quorate/calls";
 import type { Answer } from "@quorate/locks";
 
 import { type CallResponse, CallSocket, type CallSocketOptions } from "./call-socket.ts";
-import { ChubbyError, type ChubbyReason, closed, isRead, refusal } from "./errors.ts";
+import { ChubbyError, type ChubbyReason, closed, hasReason, isRead, refusal } from "./errors.ts";
 
 export interface MasterOptions extends CallSocketOptions {
   /** `host:port` of the nodes' HTTP ports. */
@@ -89,6 +90,18 @@ export class MasterClient {
     // Treat a server error as a failed attempt. `unavailable` only means that the master is overloaded, so in that case
     // retry at the same node.
     throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, { stays: code === "unavailable" });
+  }
+}
+
+/** Repeats a call for as long as it fails because no master answers. The call must be safe to repeat. */
+export async function untilAnswered<T>(call: () => Promise<T>, limit: Limit | undefined): Promise<T> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!hasReason(error, "unreachable") || limit?.signal.aborted === true) throw error;
+      await pause(RETRY_MS);
+    }
   }
 }
 

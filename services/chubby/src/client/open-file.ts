@@ -22,14 +22,14 @@ import { base64Of, checkAcl, modeOf, withLimit } from "./arguments.ts";
 import { ChubbyError, hasReason } from "./errors.ts";
 import { awaitRelease, HeldLock } from "./held-lock.ts";
 import type { LiveSession } from "./live-session.ts";
-import type { JsonAnswer } from "./master-client.ts";
+import { type JsonAnswer, untilAnswered } from "./master-client.ts";
 
 export interface AcquireOptions extends CallOptions {
   /** The mode in which to take the lock. Default `exclusive`. */
   readonly mode?: LockMode | undefined;
   /**
    * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock, and
-   * otherwise as `unavailable`. By default there is no limit while a master answers.
+   * otherwise as `unavailable`. By default there is no limit, even during an outage.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -90,7 +90,7 @@ export class OpenFile {
   private readonly changes = new OneAtATime();
   private lock: HeldLock | undefined;
   /**
-   * Counts how often the lock was released, lost or became uncertain. If the count changes during an `acquire` call,
+   * Counts how often the lock was released or lost. If the count changes during an `acquire` call,
    * `take` knows that the answer may be outdated.
    */
   private losses = 0;
@@ -186,10 +186,8 @@ export class OpenFile {
 
   /**
    * Waits for the file's lock. If this handle holds it already, the result is the same lock.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `expired` if the session has ended,
-   *   `permission`, or `invalidHandle` if the file was deleted. If its `outcome` is `unknown`, the session may hold
-   *   the lock: release it, or close the file.
-   * @throws QuorateError `busy` after `timeoutMs`, or `cancelled`. The client then withdraws the request.
+   * @throws ChubbyError `expired` if the session has ended, `permission`, or `invalidHandle` if the file was deleted.
+   * @throws QuorateError `busy` or `unavailable` after `timeoutMs`, or `cancelled`. The client then withdraws the request.
    * @example
    * const lock = await file.acquire({ timeoutMs: 5000 });
    */
@@ -306,7 +304,7 @@ export class OpenFile {
   }
 
   /**
-   * Marks the held lock as lost or no longer certain, which aborts its signal.
+   * Marks the held lock as lost or given up, which aborts its signal.
    * @internal
    */
   endLock(): void {
@@ -315,9 +313,25 @@ export class OpenFile {
     this.lock = undefined;
   }
 
+  /**
+   * Stops the use of the held lock while the session is in jeopardy. The handle keeps the lock, because the cell does so
+   * too if the session survives (Burrows 2006, §2.8).
+   * @internal
+   */
+  suspendLock(): void {
+    this.lock?.end();
+  }
+
+  /** @internal */
+  resumeLock(): void {
+    this.lock?.resume();
+  }
+
   /** @internal */
   notify(event: EventName, path: string): void {
     if (event === "lockLost" || event === "handleInvalid") this.endLock();
+    // A listener may answer `handleInvalid` by opening the file again, which would undo a `close`.
+    if (event === "handleInvalid" && (this.closing ?? this.closed) !== undefined) return;
     notify(this.calls.logger, `the onEvent listener of ${this.path}`, () => this.listener?.(event, path));
   }
 
@@ -368,6 +382,14 @@ export class OpenFile {
         if (this.hasExpired) return;
       }
     }
+  }
+
+  /** @throws ChubbyError `expired` if no master answers before the session expires. */
+  private whileSessionLives<T>(send: () => Promise<T>, limit: Limit | undefined): Promise<T> {
+    return untilAnswered(() => {
+      if (this.hasExpired) throw new ChubbyError("expired", `the session of ${this.path} has expired`, "unknown");
+      return send();
+    }, limit);
   }
 
   private hold(answer: JsonAnswer, mode: LockMode): HeldLock {
@@ -426,7 +448,9 @@ export class OpenFile {
     const sequence = ++this.sequence;
     for (;;) {
       const { losses } = this;
-      const answer = await this.send("acquire", { mode, isPatient }, sequence, limit);
+      const send = () => this.send("acquire", { mode, isPatient }, sequence, limit);
+      // A waiting request must outlast an outage, because the cell keeps it in the queue and may grant it afterwards.
+      const answer = await (isPatient ? this.whileSessionLives(send, limit) : send());
       // Ask again if the lock is not granted yet. Also ask again if a lock was lost during the call, because the answer
       // may then be outdated.
       if (answer.type === "waiting" || losses !== this.losses) continue;

@@ -1,0 +1,143 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
+import { Chubby, type ChubbyOptions } from "./chubby.ts";
+import type { WakingClock } from "./clock.ts";
+import { cutOff, masterOf } from "./master-client.fixture.ts";
+
+/** The cell's leases outlast a test, so that only the client's clock decides when a session is in jeopardy or expires. */
+const settings = { ...SETTINGS, leaseMs: 600_000, holdMs: 100, graceMs: 600_000 };
+
+/** Starts a cell with a client to disturb, and another one. */
+async function setUp(t: TestContext, options: Partial<ChubbyOptions> = {}) {
+  const endpoints = [await startCell(t, { settings })];
+  const events: string[] = [];
+  const cell = new Chubby({ endpoints, settings, onEvent: (event) => events.push(event), ...options });
+  const other = new Chubby({ endpoints, settings });
+  for (const client of [cell, other]) closeFirst(t, client);
+  await other.connect();
+  const clock = Reflect.get(cell, "clock") as WakingClock;
+  const now = clock.now.bind(clock);
+  let skippedMs = 0;
+  clock.now = () => now() + skippedMs;
+  /** Moves the client's clock, and waits for the session event that this causes. */
+  const skip = async (ms: number, event: string): Promise<void> => {
+    skippedMs += ms;
+    await until(event, () => events.includes(event));
+  };
+  return { cell, other, events, skip };
+}
+
+test("a lock that survives a jeopardy is held again, and one that was released meanwhile is not", async (t) => {
+  const { cell, other, events, skip } = await setUp(t);
+  const [kept, released] = [await cell.lock("/kept"), await cell.lock("/released")];
+  const { signal } = kept;
+  const reconnect = cutOff(cell);
+  await skip(settings.leaseMs, "jeopardy");
+  assert.deepEqual([kept.isHeld, kept.signal.aborted], [false, true]);
+  const [again, release] = [cell.lock("/kept"), released.release()];
+  reconnect();
+  await until("safe", () => events.includes("safe"));
+  assert.deepEqual([kept.isHeld, kept.signal.aborted, signal.aborted, released.isHeld], [true, false, true, false]);
+  await release;
+  assert.deepEqual([await other.check(kept.sequencer), await other.check(released.sequencer)], [true, false]);
+  assert.equal(await again, kept);
+  await kept.release();
+  assert.deepEqual([kept.isHeld, kept.signal.aborted, await other.check(kept.sequencer)], [false, true, false]);
+});
+
+test("a lock that was broken during a jeopardy is not held when the session is safe", async (t) => {
+  const held: boolean[] = [];
+  const { cell, events, skip } = await setUp(t, { onEvent: (event) => (events.push(event), held.push(lock.isHeld)) });
+  const lock = await cell.lock("/x");
+  const reconnect = cutOff(cell);
+  await skip(settings.leaseMs, "jeopardy");
+  const notices = [{ type: "event", handle: 1, event: "lockLost", path: "/x" }];
+  const renewed = { type: "renewed", leaseMs: settings.leaseMs, notices, seen: 1 };
+  t.mock.method(masterOf(cell), "send", async () => renewed, { times: 1 });
+  reconnect();
+  await until("safe", () => events.includes("safe"));
+  assert.deepEqual(held, [false, false]);
+});
+
+test("a renewal that arrives after the session has expired does not revive it", async (t) => {
+  const { cell, events, skip } = await setUp(t);
+  const file = await cell.open("/x", { create: "may" });
+  let answer: ((renewed: object) => void) | undefined;
+  t.mock.method(masterOf(cell), "send", () => new Promise((resolve) => (answer = resolve)), { times: 1 });
+  await until("a KeepAlive is on its way", () => answer !== undefined);
+  await skip(settings.leaseMs + settings.graceMs, "expired");
+  answer!({ type: "renewed", leaseMs: 10 * settings.leaseMs, notices: [], seen: 0 });
+  await new Promise(setImmediate);
+  assert.deepEqual([file.hasExpired, events], [true, ["expired"]]);
+});
+
+test("a waiting lock outlasts an outage and its session, while other calls give up", async (t) => {
+  const { cell, other, skip } = await setUp(t, { timeoutMs: 50 });
+  const held = await other.lock("/x");
+  const waiting = cell.lock("/x");
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  const { name: session } = Reflect.get(cell, "live") as { readonly name: string };
+  const reconnect = cutOff(cell);
+  await assert.rejects(cell.list("/"), { reason: "unreachable" });
+  await skip(settings.leaseMs + settings.graceMs, "expired");
+  await other.call("end", { session });
+  for (let i = 0; i < 5; i++) await assert.rejects(cell.read("/x"), { reason: "unreachable" });
+  await assert.rejects(cell.lock("/y", { timeoutMs: 100 }), { reason: "unreachable" });
+  reconnect();
+  await held.release();
+  assert.ok(await other.check((await waiting).sequencer));
+});
+
+test("a handle that waits for its lock gets it after an outage that the session survives", async (t) => {
+  const { cell, other } = await setUp(t, { timeoutMs: 50 });
+  const held = await other.lock("/x");
+  const waiting = (await cell.open("/x", { timeoutMs: Infinity })).acquire();
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  const reconnect = cutOff(cell);
+  for (let i = 0; i < 5; i++) await assert.rejects(cell.list("/"), { reason: "unreachable" });
+  await held.release();
+  reconnect();
+  assert.ok((await waiting).isHeld);
+});
+
+test("each open handle is told once that it is invalid, and its listener can open the file again", async (t) => {
+  const { cell, other, skip } = await setUp(t);
+  const heard: string[] = [];
+  let reopened: Promise<unknown> | undefined;
+  const onEvent = (event: string, path: string): void => {
+    heard.push(`${event} ${path}`);
+    if (event === "handleInvalid" && path === "/a") reopened = watch(path);
+  };
+  const watch = (path: string) => cell.open(path, { create: "may", interests: ["contents"], onEvent });
+  await watch("/a");
+  await watch("/b");
+  await (await watch("/deleted")).delete();
+  await until("the deletion is reported", () => heard.length === 1);
+  const closed = await watch("/closed");
+  const reconnect = cutOff(cell);
+  await closed.close({ timeoutMs: 0 });
+  await skip(settings.leaseMs + settings.graceMs, "expired");
+  reconnect();
+  await reopened;
+  await (await other.open("/a")).write("new");
+  await until("the change is reported", () => heard.includes("contents /a"));
+  assert.deepEqual(heard, ["handleInvalid /deleted", "handleInvalid /a", "handleInvalid /b", "contents /a"]);
+});
+
+test("an open fails if its session expires before the answer arrives", async (t) => {
+  const { cell, skip } = await setUp(t);
+  await cell.connect();
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+    if (name === "keepAlive") return new Promise(() => {});
+    const answer = await ask(name, ...rest);
+    if (name === "open") await skip(2 * (settings.leaseMs + settings.graceMs), "expired");
+    return answer;
+  });
+  await assert.rejects(cell.open("/x", { create: "may" }), { reason: "expired", outcome: "unknown" });
+});
