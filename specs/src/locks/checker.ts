@@ -38,7 +38,7 @@ export class Checker {
   }
 
   /** Called after a client's step. Checks its session, lock and cache against the cell's state. */
-  check(node: NodeId, { session, now, lock }: ClientNode): Broken | undefined {
+  check(node: NodeId, { session, now, lock, isReady }: ClientNode): Broken | undefined {
     if (session?.state(now) !== "valid") return undefined;
     const { name } = session;
     if (lock !== undefined) {
@@ -55,6 +55,10 @@ export class Checker {
     }
     if (lock !== undefined && holder !== name) {
       return { invariant: "locks-L1", text: `${node} holds the lock, but the cell has ${holder}` };
+    }
+    // While an operation is running, the client may not have heard of a grant yet, or its release may be on its way.
+    if (lock === undefined && holder === name && isReady) {
+      return { invariant: "locks-L3", text: `${node} believes its lock lost, but the cell counts it as the holder` };
     }
     for (const [path, { stat }] of session.cache.files) {
       const cached = stat?.contentGeneration ?? 0;

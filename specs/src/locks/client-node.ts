@@ -4,6 +4,7 @@
  */
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
+import type { Bug } from "@quorate/lab";
 import type { Answer, Call, Session, SessionSettings, SessionState } from "@quorate/locks";
 
 import type { CellVocabulary, ClientNote, Operation } from "./vocabulary.ts";
@@ -276,6 +277,22 @@ export class ClientNode implements Process<CellVocabulary> {
    */
   private useNextServer(sent: Sent | undefined): void {
     if (sent?.server === this.server) this.server++;
+  }
+}
+
+export const FORGETS_LOCKS: Bug = {
+  name: "forgets-locks",
+  sentence: "a client keeps its locks during a jeopardy, because the cell does (locks-K6)",
+  breaks: ["locks-L3"],
+  scenarios: ["swarm", "partitions"],
+  settings: { drifting: 0 },
+};
+
+/** The client with the planted bug {@link FORGETS_LOCKS}: it drops its lock in a jeopardy, without releasing it. */
+export class Forgetful extends ClientNode {
+  override onTimer(ctx: Ctx, timer: CellVocabulary["Timer"]): void {
+    super.onTimer(ctx, timer);
+    if (this.session?.state(ctx.now) === "jeopardy") this.lock = undefined;
   }
 }
 

@@ -16,6 +16,10 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "locks-C1", sentence: "a file in a cache under a valid lease is up to date" },
   { name: "locks-L1", sentence: "a client with a valid lease holds the locks that it believes to hold" },
   { name: "locks-L2", sentence: "no two clients hold a lock under the same lock generation" },
+  {
+    name: "locks-L3",
+    sentence: "an idle client with a valid lease knows of each lock that the cell counts as its own",
+  },
   { name: "locks-F1", sentence: "no write of a former holder follows one of a later holder" },
 ];
 
