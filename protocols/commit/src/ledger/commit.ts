@@ -11,15 +11,15 @@
  * The other databases then commit from the last to the first, like nested transactions. So a lock in one database is
  * held until the later ones have committed, and can guard their data too.
  *
- * If the decider's answer is lost, the client looks for that row. If there is none, it inserts a row with the same name
- * that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit optimizations
- * and tradeoffs in the commercial environment_ (1993).
+ * If the decider's answer is lost or is an error, the client looks for that row. If there is none, it inserts a row with
+ * the same name that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit
+ * optimizations and tradeoffs in the commercial environment_ (1993).
  */
 
 import type { Outcome, TxId } from "../outcome.ts";
 import { resolveOutcome } from "./decider.ts";
 import { branchId, parseTxId } from "./names.ts";
-import type { ResourceBranch, Resources } from "./resource.ts";
+import type { CommitAnswer, ResourceBranch, Resources } from "./resource.ts";
 import { orElse, type Reply, start, type Task, together, wait } from "./task.ts";
 import { Timeout, type Timers, withDeadline } from "./timers.ts";
 
@@ -176,27 +176,31 @@ export class Commit {
     // Along with its decision, the deciding database commits one row for each other participant, so that `quorate tx
     // show` can list them.
     const markers = Array.from(this.prepares.keys(), (name) => branchId(branchId(id, name), decider));
-    let answer: "committed" | "unknown" = "unknown";
+    let answer: CommitAnswer = "unknown";
     try {
       const endMs = this.deadlineOf("commit");
       answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers)));
     } catch (error) {
-      if (!(error instanceof Timeout)) {
-        this.failedAt = decider;
-        yield* this.abort();
-        throw error;
-      }
+      if (!(error instanceof Timeout)) return yield* this.failWith(error);
     }
     if (answer === "committed") return yield* this.finish(tx);
     branch.abandon();
     const outcome = yield* this.resolve(tx);
     if (outcome === "committed") return yield* this.finish(tx);
     if (outcome !== "aborted") return this.leaveToRecovery(tx);
+    if (answer !== "unknown") return yield* this.failWith(answer.error);
     yield* this.abort();
     return { type: "aborted", tx };
   }
 
-  /** Finds out the outcome after the deciding database's answer to the commit was lost. */
+  /** Rolls back a transaction that the deciding database has not committed, and throws that database's error. */
+  private *failWith(error: unknown): Task<never> {
+    this.failedAt = this.attempt.decidedBy;
+    yield* this.abort();
+    throw error;
+  }
+
+  /** Finds out the outcome after the deciding database has not confirmed its commit. */
   protected resolve(tx: TxId): Task<Outcome | "forgotten" | "unknown"> {
     const { driver } = this;
     return orElse(resolveOutcome(driver, tx, this.deadlineOf("resolve")), "unknown");

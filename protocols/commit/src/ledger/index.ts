@@ -19,6 +19,7 @@ export { DatabaseRecovery, type ParticipantHealth } from "./recovery/database-re
 export { RECOVERY_DEFAULTS, type RecoveryEvent, type RecoveryOptions, type RecoveryTimes } from "./recovery/options.ts";
 export {
   ANSWER_MS,
+  type CommitAnswer,
   type Marker,
   noAnswerWithin,
   type Resource,

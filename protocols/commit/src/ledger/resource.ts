@@ -71,6 +71,12 @@ export interface Marker {
   readonly isDecision: boolean;
 }
 
+/**
+ * The answer to the deciding commit. It is `unknown` if the answer was lost. An `error` does not prove a rollback either,
+ * because it may come from a proxy that has lost its server after passing the commit on.
+ */
+export type CommitAnswer = "committed" | "unknown" | { readonly error: unknown };
+
 /** The work of one transaction at one participant, on a connection of its own. */
 export interface ResourceBranch {
   /**
@@ -82,13 +88,13 @@ export interface ResourceBranch {
   /** Makes the work durable without committing it. After an error the branch can only be aborted. */
   prepare(): Reply<void>;
   /**
-   * Commits in one phase, which decides the whole transaction. Resolves to `unknown` if the answer was lost: call
-   * {@link Resource.decide} then.
+   * Commits in one phase, which decides the whole transaction. After any answer but `committed`, call
+   * {@link Resource.decide} to learn the outcome.
    *
    * @param markers - Names of further marker rows that are committed with the decision.
-   * @throws if nothing was committed
+   * @throws if the branch has failed before the database could begin its commit
    */
-  commit?(markers: readonly string[]): Reply<"committed" | "unknown">;
+  commit?(markers: readonly string[]): Reply<CommitAnswer>;
   /**
    * Commits or aborts the branch. An abort is also possible before the branch is prepared.
    * @throws if the branch may not have ended; recovery finishes it then

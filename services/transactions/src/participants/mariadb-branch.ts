@@ -14,7 +14,7 @@
 import { randomUUID } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { branchId, parseTxId } from "@quorate/commit/ledger";
+import { branchId, type CommitAnswer, parseTxId } from "@quorate/commit/ledger";
 import { isError } from "@quorate/kernel";
 
 import {
@@ -28,11 +28,6 @@ import { isServerError } from "./link.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
 import { codeOf, hasCause } from "./participant.ts";
 
-/**
- * The numbers of the errors after which the transaction may have committed: a shutdown, an error during the commit, a killed
- * query, `XAER_RMERR`, a killed connection and a statement's timeout. The drivers do not agree on their names.
- */
-const INTERRUPTED = new Set([1053, 1180, 1317, 1401, 1927, 1969]);
 /** The errors with which the server rolls back the whole transaction, and not only the statement. */
 const ROLLED_BACK = ["ER_LOCK_DEADLOCK", "ER_CHECKREAD"];
 /** The numbers of the errors for a deadlock, and for one of user locks in MySQL. */
@@ -181,7 +176,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     this.isPrepared = true;
   }
 
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+  async commit(markers: readonly string[] = []): Promise<CommitAnswer> {
     const link = this.working();
     const mark = this.marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
     this.hasSavepoint = false;
@@ -189,8 +184,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       await this.end(CHECK_SAVEPOINT, mark, `COMMIT ${FOR_GOOD}`);
     } catch (error) {
       if (Object(error).errno === NO_SAVEPOINT) throw this.onEarlyEnd();
-      if (isServerError(error) && !INTERRUPTED.has(Object(error).errno)) throw error;
-      return "unknown";
+      // Only the marker row can be a duplicate, and it is inserted before the `COMMIT`.
+      if (codeOf(error) === "ER_DUP_ENTRY") throw error;
+      return isServerError(error) ? { error } : "unknown";
     }
     // This is a request of its own, so that its failure cannot be taken for that of the commit.
     await link.send(this.restore).then(
@@ -262,7 +258,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       for (const request of this.together(...statements)) await this.working().send(request);
     } catch (error) {
       this.onResult(error);
-      // Change only the message. `commit` needs the error's number to recognise that nothing was committed.
+      // Change only the message, because `commit` needs the error's code.
       if (isError(error) && codeOf(error) === "ER_DUP_ENTRY") {
         error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
       }

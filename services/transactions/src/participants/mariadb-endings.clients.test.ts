@@ -104,6 +104,18 @@ test("a statement that was already queued behind a deadlock's victim commits not
   assert.deepEqual([reasons.length, await countItems()], [1, 3]);
 });
 
+test("a row that has changed since the snapshot causes a retry, and is not taken for a commit", async (t) => {
+  if ((await rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")).length === 0) return t.skip("no such check");
+  await admin.query(LAMP);
+  let attempts = 0;
+  await transactions.run(async ({ stock }) => {
+    await stock.query("SELECT * FROM items");
+    if (++attempts === 1) await admin.query("UPDATE items SET count = 2");
+    await stock.query("SET STATEMENT innodb_snapshot_isolation = ON FOR UPDATE items SET count = count + 1");
+  });
+  assert.deepEqual([attempts, await rows("SELECT count FROM items")], [2, [{ count: 3 }]]);
+});
+
 test("the session's completion_type leaves no transaction open, and autocommit is on again", async (t) => {
   await admin.query("SET GLOBAL completion_type = 'CHAIN'");
   t.after(() => admin.query("SET GLOBAL completion_type = 'NO_CHAIN'"));

@@ -8,17 +8,31 @@ import { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 
 /** The result of a commit in which the statement that begins with `start` gets an error. */
-function commitWith(start: string, errno: number): Promise<string> {
+function commitWith(start: string, errno: number): Promise<unknown> {
   const query = (sql: string, _: unknown, callback: (error: unknown) => void) =>
     callback(sql.startsWith(start) ? Object.assign(new Error("failed"), { errno }) : null);
   const link = new Link({ query, unprepare() {}, on() {}, destroy() {} });
   return new MariaDbBranch({ link, tx: "q.l.1.1", participant: "stock" } as never).commit();
 }
 
-test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {
-  const [duringCommit, rolledBack, lostSocket] = [1401, 1402, 45_009];
-  for (const errno of [duringCommit, lostSocket]) assert.equal(await commitWith("COMMIT", errno), "unknown");
-  await assert.rejects(commitWith("COMMIT", rolledBack), { errno: rolledBack });
+test("no error in answer to the commit is taken for a rollback", async () => {
+  const [deadlock, duringCommit, fromProxy, lostSocket] = [1213, 1180, 2013, 45_009];
+  for (const errno of [deadlock, duringCommit, fromProxy])
+    assert.equal(Object(await commitWith("COMMIT", errno)).error.errno, errno);
+  assert.equal(await commitWith("COMMIT", lostSocket), "unknown");
+});
+
+test("the driver mariadb, which keeps the server's status on its connection, reveals an implicit commit at once", async () => {
+  const info = { status: 1 };
+  const link = new Link({ query: async () => ({}), info });
+  const options = { link, tx: "q.l.1.1", limits: { lockMs: 1000, idleMs: 1000 }, explain: (error: Error) => error };
+  const branch = new MariaDbBranch(options as never);
+  await branch.begin("BEGIN");
+  branch.onResult(null, {});
+  assert.equal(branch.objectionTo(), undefined);
+  info.status = 0;
+  branch.onResult(null, {});
+  assert.match(String(branch.objectionTo()), /has ended the transaction/);
 });
 
 test("a commit stands even if the session's settings cannot be restored", async () => {

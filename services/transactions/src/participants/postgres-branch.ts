@@ -1,7 +1,7 @@
 /** A branch of a transaction in PostgreSQL. All settings that it makes are local, and so end with the transaction. */
 
 import type { Outcome } from "@quorate/commit";
-import { branchId } from "@quorate/commit/ledger";
+import { branchId, type CommitAnswer } from "@quorate/commit/ledger";
 import pg from "pg";
 
 import { type BlockedStatement, type BranchOptions, DatabaseBranch, type Vote } from "./database-branch.ts";
@@ -137,15 +137,19 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     if (this.isOnlyLocal) throw this.error("the wait for the standby was cancelled");
   }
 
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+  async commit(markers: readonly string[] = []): Promise<CommitAnswer> {
     const mark = marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
     try {
       // Deferred triggers may take so long that recovery sees the prepared branches, and must know that we are alive. And a
       // decision for other branches must be on disk before those commit.
       await this.end(markers.length > 0 ? `${this.takeClaim}; ${mark}; ${DURABLE}; COMMIT` : `${mark}; COMMIT`);
     } catch (error) {
-      if (isServerError(error) || error instanceof ParticipantError) throw error;
-      return "unknown";
+      if (error instanceof ParticipantError) throw error;
+      if (!isServerError(error)) return "unknown";
+      // A transaction that is still open has failed before its `COMMIT`, as on a deferred constraint. Reading the marker row
+      // would take another connection, and those of a pooler may all be waiting for this run's locks.
+      if ((await this.link.send("SELECT").catch(codeOf)) === IN_FAILED_TRANSACTION) throw error;
+      return { error };
     }
     if (this.isOnlyLocal) return "unknown";
     this.leave(true);
