@@ -21,6 +21,18 @@ import {
 import { application, ORMS } from "./orms.js";
 
 const ENDED = saying(/has ended|already|has been called|closed|ended/i);
+const SESSION_LOCK = {
+  orders: {
+    take: "SELECT pg_advisory_lock(4711)::text",
+    release: "SELECT pg_advisory_unlock(4711)",
+    isFree: "SELECT pg_try_advisory_xact_lock(4711) AS free",
+  },
+  stock: {
+    take: "SELECT GET_LOCK('job', 5)",
+    release: "SELECT RELEASE_LOCK('job')",
+    isFree: "SELECT IS_FREE_LOCK('job') AS free",
+  },
+};
 await setUp("orders", "CREATE TABLE IF NOT EXISTS later (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)");
 for (const name of NAMES) await setUp(name, "CREATE TABLE IF NOT EXISTS hot (id int PRIMARY KEY, n int)");
 
@@ -242,6 +254,43 @@ const WITH_SQL = {
     }
     await app.run((tx) => app.both(tx, 1));
     assert.equal(app.transactions.stats().retries, 0);
+  },
+  async "a session's lock is freed if the run has kept the function from releasing it"(app) {
+    const failures = {
+      cancellation: (_tx, abort) => (abort.abort(), setTimeout(20)),
+      refusal: (tx, _abort, name) =>
+        app[name].raw(tx[name], name === "orders" ? "END" : "DROP TABLE IF EXISTS missing"),
+    };
+    for (const name of NAMES) {
+      const { take, release, isFree } = SESSION_LOCK[name];
+      for (const [kind, failure] of Object.entries(failures)) {
+        const abort = new AbortController();
+        let task;
+        const work = async (tx) => {
+          await app[name].raw(tx[name], take);
+          await failure(tx, abort, name).finally(() => app[name].raw(tx[name], release));
+        };
+        await assert.rejects(app.run((tx) => (task = work(tx)), { signal: abort.signal }));
+        await assert.rejects(task);
+        // The server frees the lock when it notices the closed socket. The limit is below the pools' idle timeouts.
+        for (let polls = 0; !(await rows(name, isFree))[0].free; polls++) {
+          assert.ok(polls < 250, `${name} keeps the lock after a ${kind}`);
+          await setTimeout(20);
+        }
+      }
+    }
+  },
+  async "a function that throws keeps its connections"(app) {
+    const seen = [];
+    const work = async (tx) => {
+      const [orders] = await app.orders.raw(tx.orders, "SELECT pg_backend_pid() AS id");
+      const [stock] = await app.stock.raw(tx.stock, "SELECT connection_id() AS id");
+      seen.push([orders.id, stock.id]);
+      await fail();
+    };
+    // Some pools hand out their ten connections in turn.
+    for (const _ of range(12)) await assert.rejects(app.run(work), FAILURE);
+    for (const index of [0, 1]) assert.ok(new Set(seen.map((ids) => ids[index])).size < 12);
   },
   async "a lost connection causes a retry, also after the last query"(app) {
     for (const id of range(4)) {

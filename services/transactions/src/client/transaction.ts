@@ -106,7 +106,7 @@ export interface AttemptOptions extends Naming {
 
 /**
  * How long an attempt that gives way in a deadlock lets its statement run. The statement only waits for a lock, which the
- * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation costs two new connections.
+ * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation needs a further connection.
  */
 const YIELD_MS = 1000;
 /** How often each ORM may be flushed before we assume that their hooks will never stop making changes. */
@@ -133,6 +133,8 @@ export class Transaction<T = unknown> {
   isLast = false;
   /** Whether all further work is refused. */
   isClosed = false;
+  /** Whether the application's function is running. */
+  isWorking = false;
   hasAborted = false;
   hasCommitted = false;
   /** The first error of the application's function or of an ORM, which must reach the caller as it is. */
@@ -253,7 +255,11 @@ export class Transaction<T = unknown> {
     this.hasAborted = true;
     this.endWork();
     for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.patienceMs = YIELD_MS;
-    for (const { worked } of this.enlistments) worked.reject(error);
+    for (const enlistment of this.enlistments) {
+      // The ORM may refuse the function's remaining statements itself, so that the enlistment never sees them.
+      enlistment.isCutShort ||= this.isWorking;
+      enlistment.worked.reject(error);
+    }
   }
 
   /**
@@ -300,12 +306,15 @@ export class Transaction<T = unknown> {
   private async work(handles: DistributedTransaction, resolve: (value: T) => void): Promise<void> {
     try {
       this.isLast = !this.job.mayRepeat;
+      this.isWorking = true;
       const value = await this.job.work(handles);
+      this.isWorking = false;
       await this.flush(handles, this.job.orms);
       this.hasReturned = true;
       await this.collectVotes(handles);
       resolve(value);
     } catch (error) {
+      this.isWorking = false;
       this.hasThrown = true;
       this.onThrown(error);
     }

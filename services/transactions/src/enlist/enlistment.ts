@@ -29,7 +29,7 @@ const ENDED_EARLY =
   "the application has ended the transaction: return from the function to commit, or throw to roll back";
 
 /** What an enlistment uses of the class `Transaction`, which describes these members. */
-interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver", boolean>> {
+interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver" | "isWorking", boolean>> {
   readonly job: { readonly isStrict: boolean; readonly mayRepeat: boolean };
   readonly enlistments: readonly Enlistment[];
   readonly limits: BranchLimits;
@@ -53,6 +53,11 @@ export class Enlistment implements LeaseHolder {
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
   /** Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead. */
   isBeginning = false;
+  /**
+   * Whether we may have kept the application from cleaning up its session, as by releasing an advisory lock in `finally`.
+   * The connection is then destroyed at its release, because the pool's next user would inherit that state.
+   */
+  isCutShort = false;
   private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
@@ -124,10 +129,10 @@ export class Enlistment implements LeaseHolder {
     if (this.isAnswered && isFromOrm && !lease.isReleased && branch.isReusable) return PLAIN;
     const end = END.exec(sql);
     if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isFromOrm) };
-    if (this.state !== "active" || tx.isClosed || lease.isReleased) return { type: "refused", error: ended() };
-    const error = branch.objectionTo(sql);
-    if (error !== undefined) return { type: "refused", error };
-    return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream) };
+    const error = this.state !== "active" || tx.isClosed || lease.isReleased ? ended() : branch.objectionTo(sql);
+    if (error === undefined) return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream) };
+    this.isCutShort = true;
+    return { type: "refused", error };
   }
 
   onError(error: unknown): void {
@@ -135,7 +140,9 @@ export class Enlistment implements LeaseHolder {
   }
 
   onRelease(lease: Lease): void {
-    if (lease === this.leased && !this.branch?.isReusable) lease.link.destroy();
+    // An ORM with a timeout of its own releases its connection while the function is still running.
+    const isClean = this.branch?.isReusable && !this.isCutShort && !this.tx.isWorking;
+    if (lease === this.leased && !isClean) lease.link.destroy();
   }
 
   /** Is called when the application's function or a before-commit hook uses the pool and not its handle. Returns an error if it must not. */

@@ -67,7 +67,7 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   readonly link: Link;
   /** How long a rollback waits behind a running statement. Then it cancels that statement, which costs the connection. */
   patienceMs = 100;
-  /** Whether the branch has ended, and has left its connection fit for the pool's next user. */
+  /** Whether the branch has ended, and has left nothing of its own on the connection. */
   isReusable = false;
   /** Whether one of the application's statements has ended the transaction, and so may have committed a part of the run. */
   mayHaveCommitted = false;
