@@ -116,8 +116,10 @@ test("a call is aborted at the time limit inside a precompiled contract", async 
   assert.deepEqual([execResult.exceptionError, execResult.returnValue.length], [undefined, 32]);
 });
 
-test("other events run between calls of slow precompiled contracts", async () => {
-  let pauses = 0;
+test("other events run between calls of slow precompiled contracts", async (t) => {
+  // On this clock each call takes longer than a slice, however fast the machine is.
+  let [pauses, nowMs] = [0, 0];
+  t.mock.method(performance, "now", () => (nowMs += 20));
   const machine = create({ pause: () => Promise.resolve(pauses++) });
   // This code calls the MODEXP precompile twenty times, passing on its own input.
   const code = `0x365f5f37${"5f5f365f60055afa50".repeat(20)}` as const;
@@ -128,7 +130,7 @@ test("other events run between calls of slow precompiled contracts", async () =>
     const { execResult } = await vm.evm.runCall({ to, data, gasLimit: 1_000_000_000n });
     assert.equal(execResult.exceptionError, undefined);
   });
-  assert.ok(pauses > 0);
+  assert.ok(pauses >= 20, `${pauses} pauses`);
 });
 
 test("BLAKE2F computes the twelve rounds of BLAKE2b, and as many as its gas and the time limit allow", async () => {
