@@ -65,7 +65,7 @@ export class ContentRequests {
    * {@link close}.
    */
   private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
-  /** For each document, the latest write or replacement that has no answer yet. */
+  /** For each document, the latest write or replacement that is still in progress. The next one waits for it. */
   private readonly writes = new Map<string, Promise<unknown>>();
 
   constructor(documents: DocumentStore, gateway: DocumentGateway) {

@@ -88,7 +88,7 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
 
 /** What a run was waiting for when it failed. */
 export interface Waiting {
-  /** The participants that may have caused a timeout. */
+  /** The participants that the run was waiting for. The message of a timeout names them. */
   readonly names: readonly string[];
   /** Whether it was waiting for a statement, and not for a connection or the application. */
   readonly isQuerying: boolean;

@@ -105,7 +105,8 @@ test("a statement that was already queued behind a deadlock's victim commits not
 });
 
 test("a row that has changed since the snapshot causes a retry, and is not taken for a commit", async (t) => {
-  if ((await rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")).length === 0) return t.skip("no such check");
+  if ((await rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")).length === 0)
+    return t.skip("this server has no innodb_snapshot_isolation, so it never refuses such a row");
   await admin.query(LAMP);
   let attempts = 0;
   await transactions.run(async ({ stock }) => {
