@@ -54,6 +54,36 @@ test("a job runs although its user may not write the list of jobs, and says so o
   await Promise.all([q.close({ timeoutMs: 10_000 }), job]);
 });
 
+test("a job that is still being listed ends when its client begins to close", async (t) => {
+  const q = (await startNode(t)).client();
+  const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
+  let answer: (() => void) | undefined;
+  t.mock.method(Etcd.prototype, "read", async function (this: Etcd, ...args: Parameters<typeof read>) {
+    if (args[0] === "quorate.jobs/job") await new Promise<void>((resolve) => (answer = resolve));
+    return read.apply(this, args);
+  });
+  let hasEnded = false;
+  void q.every("job", 200, () => {}).then(() => (hasEnded = true));
+  await until(() => answer !== undefined);
+  const closed = q.close({ timeoutMs: 3_600_000 });
+  await until(() => hasEnded).finally(answer);
+  await closed;
+});
+
+test("describing many jobs leaves room for the client's other calls", async (t) => {
+  const q = (await startNode(t)).client();
+  for (let i = 0; i < 100; i++)
+    await q.put(`quorate.jobs/${i}`, JSON.stringify({ name: `${i}`, schedule: 1000, since: 0 }));
+  const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
+  let [pending, most] = [0, 0];
+  t.mock.method(Etcd.prototype, "read", function (this: Etcd, ...args: Parameters<typeof read>) {
+    most = Math.max(most, ++pending);
+    return read.apply(this, args).finally(() => pending--);
+  });
+  assert.equal((await q.jobs({ prefix: "" })).length, 100);
+  assert.ok(most > 1 && most < 20, `${most} reads were pending at once`);
+});
+
 test("a new cron schedule begins after the last run, even if this clock is behind, and sets no timer that overflows", async (t) => {
   const q = (await startNode(t)).client();
   const due = Date.now() + 100 * 86_400_000;

@@ -24,6 +24,24 @@ test("a changed cron schedule is next due after its deployment, and after the la
   assert.deepEqual([await nextHour(1.5), await nextHour(7.5)], [6, 8]);
 });
 
+test("a periodic job that has never run is due at once", async () => {
+  assert.equal((await statusOf({ schedule: HOUR_MS, since: 5.5 * HOUR_MS })).nextDue, 5 * HOUR_MS);
+});
+
+test("a job whose cron schedule has changed repeats its interrupted run, owes no other, and keeps its history", async () => {
+  await using q = connect("memory://changed-schedule", { logger: new RecordingLogger() });
+  const interrupted: JobRecord = { due: HOUR_MS, missed: 0, state: "claimed", cron: "0 * * * * UTC" };
+  await q.put(recordKey("job"), JSON.stringify(interrupted));
+  const dues: number[] = [];
+  void q.every("job", { cron: "0 0 29 2 *" }, ({ due }) => dues.push(due), { repeatInterrupted: true });
+  await until(async () => {
+    const record: JobRecord = JSON.parse((await q.get(recordKey("job")))!);
+    return record.state === "ended" && record.due > HOUR_MS;
+  });
+  const [job] = await q.jobs("job");
+  assert.deepEqual([dues, job?.lastRun?.outcome, job?.lastSucceededDue], [[HOUR_MS], "succeeded", HOUR_MS]);
+});
+
 test("a run that begins while the job is being described is not taken for interrupted", async () => {
   const entry = { schedule: HOUR_MS, since: 0 };
   const first: JobRecord = { due: 0, missed: 0, state: "claimed", id: "first" };
