@@ -218,7 +218,8 @@ const WITH_SQL = {
       await Promise.all([
         start(0),
         assert.rejects(
-          holds[0].promise.then(() => start(1)),
+          // Runs that begin in the same millisecond get their ages by chance.
+          holds[0].promise.then(() => setTimeout(2)).then(() => start(1)),
           saying(/duplicate|unique/i),
         ),
       ]);
