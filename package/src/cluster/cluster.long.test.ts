@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
@@ -156,4 +158,21 @@ test("the wait for a leader ends at its timeout or signal, and a closed cluster 
   await restarting;
   await assert.rejects(cluster.heal(), { code: "closed" });
   await assert.rejects(Cluster.start({ nodes: 1, timeoutMs: 1 }), { code: "unavailable" });
+});
+
+const ON_LINUX = { skip: process.platform !== "linux" && "only Linux reserves the ports" };
+
+test("a crashed node's ports are not given to other servers", ON_LINUX, async (t) => {
+  const { cluster } = await start(t, { nodes: 1 });
+  const own = new Set(["etcd", "http"].map((port) => cluster.address("n1", port)));
+  await cluster.crash("n1");
+  // Linux chooses among about 7,000 ports, so this many tries would almost certainly get one of the two.
+  for (let i = 0; i < 20_000; i++) {
+    const server = createServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
+    server.close();
+    assert.ok(!own.has(`127.0.0.1:${port}`));
+  }
+  await cluster.restart("n1");
 });

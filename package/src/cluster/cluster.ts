@@ -340,6 +340,7 @@ export class Cluster {
     for (const [service, known] of this.leaderships) {
       if (known.leader === name) this.leaderships.set(service, { ...known, leader: null });
     }
+    await this.node(name).reservePorts();
   }
 
   private async launch(name: string): Promise<void> {

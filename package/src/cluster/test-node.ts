@@ -2,12 +2,14 @@
 
 import { builtFile } from "@quorate/net/built-file";
 import { rmSync, readdirSync } from "node:fs";
+import { connect } from "node:net";
 import path from "node:path";
 import { Worker } from "node:worker_threads";
 
 import { QuorateError } from "@quorate/calls";
 import { endThread } from "@quorate/host/end-thread";
 import { threadArguments } from "@quorate/host/thread-arguments";
+import { parseAddress } from "@quorate/net";
 import type { Addresses, Leadership } from "@quorate/server";
 
 import type { Failure, FromNode, NodePlan, ToNode } from "./messages.ts";
@@ -127,6 +129,19 @@ export class TestNode {
     if (worker === undefined || this.isPaused) await thread?.terminate();
     else await endThread(worker, (gate) => this.pauseAt(gate, worker));
     await exited;
+  }
+
+  /**
+   * Keeps Linux from giving a stopped node's ports to other tests that ask for any free port, because the restart would then fail.
+   * A socket connects to itself on each port and closes, which leaves the port in the TCP state TIME_WAIT for a minute. Connections to
+   * it are still refused, and a server that names the port can still listen on it.
+   */
+  async reservePorts(): Promise<void> {
+    if (process.platform !== "linux") return;
+    for (const { host, port } of Object.values(this.addresses).flatMap((address) => parseAddress(address) ?? [])) {
+      const socket = connect({ host, port, localAddress: host, localPort: port }, () => socket.destroy());
+      await new Promise((resolve) => socket.on("error", () => {}).on("close", resolve));
+    }
   }
 
   /** Kills the node for good. A start that is under way fails. */
