@@ -375,3 +375,17 @@ test("clients that take many locks in different orders neither deadlock nor over
   await Promise.all(calls);
   assert.doesNotMatch(server.log, /deadlock detected/);
 });
+
+test("a monitoring role cannot read the id by which a waiter is granted its lock", async (t) => {
+  const database = await start(t);
+  const [holder, waiter, observer] = [database.client(), database.client(), database.client()];
+  const held = await hold(t, holder, "lock");
+  const sent = t.mock.method(pg.Client.prototype, "query");
+  const waiting = waiter.lock("lock", () => {});
+  await untilWaiting(observer, "lock", 1);
+  const id = String(await database.sql("SELECT id FROM quorate_client.leases ORDER BY token DESC LIMIT 1"));
+  const queries = sent.mock.calls.map((call) => call.arguments[0] as unknown as pg.QueryConfig);
+  assert.ok(queries.some(({ values }) => values?.join().includes(id)));
+  assert.ok(!queries.some(({ text }) => text.includes(id)));
+  await Promise.all([held.release(), waiting]);
+});

@@ -40,7 +40,7 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   /** Urgent queries, such as renewals, wait behind at most one other statement. They try each server only once. Send one at a time. */
   readonly isUrgent?: boolean;
   /** The value of `$1` in a single statement. Use it for private data, because PostgreSQL logs the text of a statement that fails. */
-  readonly parameter?: string;
+  readonly parameter?: string | undefined;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
 }
