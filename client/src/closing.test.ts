@@ -117,3 +117,13 @@ test("a run that uses another, closed client has failed, and was not interrupted
   await q!.close();
   assert.equal(outcome, "failed");
 });
+
+test("close leaves running work alone until three seconds before a long timeout", async (t) => {
+  const q = connect("memory://closing-long");
+  await q.lock("lock", async () => {
+    const timers = t.mock.method(globalThis, "setTimeout");
+    void q.close({ timeoutMs: 1_800_000_000 });
+    const delayMs = await until(() => timers.mock.calls.map((call) => call.arguments[1]!).find((ms) => ms > 1e6));
+    assert.ok(delayMs > 0.99 * 1_800_000_000 && delayMs <= 1_800_000_000 - 3000);
+  });
+});

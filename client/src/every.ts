@@ -145,6 +145,8 @@ class Scheduler {
       const hasWork = isRunning ? isFirst || this.last?.id === known || this.isDue : this.hasWork;
       const queues = !isRunning && blockedMs >= this.clock.queueAfterMs;
       const result = hasWork ? await this.attempt(queues) : "done";
+      // A read alone does not end an outage, because a read-only database answers that too.
+      if (result !== "failed") this.job.outage.succeeded();
       const retryMs = result === "busy" && !isRunning ? Math.max(RETRY_MS, blockedMs / 2) : 0;
       blockedMs = retryMs === 0 ? 0 : blockedMs + retryMs;
       if (result === "busy" && isRunning && this.isDue) this.warnOfOverdue(this.job.schedule.latest(this.clock.now()));
@@ -194,6 +196,7 @@ class Scheduler {
       const holder = await Holder.acquire(this.locking, { ...this.request, ifFree: !queues });
       this.locking.wait.isBusy = false;
       this.refusals.lock.succeeded();
+      this.job.outage.succeeded();
       await holder?.run((lock) => this.takeTurn(lock, holder));
       return holder === undefined ? "busy" : "done";
     } catch (error) {
@@ -328,7 +331,7 @@ class Scheduler {
     const { name } = this.request;
     const reason =
       this.runningDue === undefined
-        ? "another client still holds its lock"
+        ? "its lock is not available: another client holds it, or PostgreSQL has just failed over"
         : `its run for ${new Date(this.runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
     this.locking.logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
   }
@@ -419,7 +422,6 @@ class Scheduler {
     for (;;) {
       try {
         await call();
-        this.job.outage.succeeded();
         return this.refusals.record.succeeded();
       } catch (error) {
         await this.pauseAfter(error, signal, "record");

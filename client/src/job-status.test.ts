@@ -3,10 +3,11 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { connect } from "./index.ts";
-import { type JobRecord, recordKey } from "./job-record.ts";
+import { connect, QuorateError } from "./index.ts";
+import { type JobRecord, recordKey, withOutcome } from "./job-record.ts";
 import { jobStatus, type JobStatus, type ListedJob, listKey } from "./job-status.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
+import { Holder } from "./lock.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -58,4 +59,47 @@ test("many jobs are all described, and a job is listed again after the store was
   // Under its lock, a job can neither be running nor write its record again.
   await q.lock("job-0", () => Promise.all([listKey("job-0"), recordKey("job-0")].map((key) => q.delete(key))));
   await until(async () => (await count()) === 40);
+});
+
+test("only a run that has succeeded advances the last success", () => {
+  const run: JobRecord = { due: 2, missed: 0, state: "claimed", succeededDue: 1 };
+  const outcomes = ["succeeded", "failed", "timedOut", "interrupted"] as const;
+  assert.deepEqual(
+    outcomes.map((outcome) => withOutcome(run, outcome).succeededDue),
+    [2, 1, 1, 1],
+  );
+});
+
+test("the outcome of a run does not replace the record of a later run", async () => {
+  await using q = connect("memory://later-run");
+  const later = JSON.stringify({ due: 2 ** 48, missed: 0, state: "ended", id: "later" });
+  const other = connect("memory://later-run");
+  await other.every("job", HOUR_MS, async () => {
+    await q.put(recordKey("job"), later);
+    void other.close({ timeoutMs: 60_000 });
+  });
+  assert.equal(await q.get(recordKey("job")), later);
+});
+
+test("a job that repeats interrupted runs looks at another instance's run three times in each ttlMs", async (t) => {
+  await using q = connect("memory://looks-often", { logger: new RecordingLogger() });
+  await q.put(recordKey("job"), JSON.stringify({ due: 0, missed: 0, state: "claimed" }));
+  await q.lock("job", async () => {
+    const timers = t.mock.method(globalThis, "setTimeout");
+    void q.every("job", 2 ** 48, () => {}, { repeatInterrupted: true, ttlMs: 333_000 });
+    await until(() => timers.mock.calls.some((call) => call.arguments[1] === 111_000));
+  });
+});
+
+test("a job that can read but not take its lock reports the end of the outage only when it can", async (t) => {
+  const logger = new RecordingLogger();
+  await using q = connect("memory://read-only", { logger });
+  const readOnly = t.mock.method(Holder, "acquire", () => Promise.reject(new QuorateError("unavailable", "read-only")));
+  let runs = 0;
+  void q.every("job", HOUR_MS, () => runs++);
+  await until(() => readOnly.mock.callCount() > 1);
+  assert.doesNotMatch(logger.lines.join(), /reached the server again/);
+  readOnly.mock.restore();
+  await until(() => runs > 0);
+  assert.match(logger.lines.join(), /reached the server again/);
 });
