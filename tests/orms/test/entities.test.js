@@ -166,17 +166,62 @@ describe("MikroORM", () => {
     },
   );
 
-  inRequest("the final flushes follow the order of the participants, and hooks cannot keep them going", async () => {
+  inRequest("the final flushes follow the order of the participants, and each is called once", async () => {
     const order = [];
+    await open(mikro).run(async (tx) => {
+      for (const name of NAMES) subscribe(tx[name], { beforeFlush: () => create(name, 2 + order.push(name)) });
+    });
+    assert.deepEqual([order, await counts("orders"), await counts("stock")], [NAMES, [5, 5, 3], [5, 5, 4]]);
+  });
+
+  inRequest("hooks cannot keep the flushes going", async () => {
+    let id = 2;
     const work = async (tx) => {
-      for (const name of NAMES)
-        subscribe(tx[name], {
-          beforeFlush: () => create(name, 2 + order.push(name)),
-          afterFlush: () => order.push(name),
-        });
+      for (const [own, other] of [NAMES, NAMES.toReversed()])
+        subscribe(tx[own], { afterFlush: () => create(other, ++id) });
     };
     await assert.rejects(open(mikro).run(work), /change entities in every flush/);
-    assert.deepEqual(order.slice(0, 4), ["orders", "orders", "stock", "stock"]);
+  });
+
+  /** Hooks that store `n` in another form than the entity has in memory, as those for an encrypted column do. */
+  const [encrypt, decrypt] = [1000, -1000].map(
+    (key) =>
+      ({ entity }) =>
+        void (entity.n += key),
+  );
+  const CIPHER = { beforeCreate: encrypt, beforeUpdate: encrypt, afterCreate: decrypt, afterUpdate: decrypt };
+
+  inRequest("what an after-hook changes in its own database's entity stays in memory", async () => {
+    await open(mikro).run(async (tx) => {
+      for (const name of NAMES) {
+        subscribe(tx[name], CIPHER);
+        create(name, 3);
+      }
+    });
+    for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5, 1003]);
+  });
+
+  for (const hook of ["afterCreate", "beforeTransactionCommit"]) {
+    inRequest(`what another database's ${hook} changes in such an entity is saved`, async () => {
+      await open(mikro).run(async (tx) => {
+        const shelf = create("orders", 3);
+        subscribe(tx.orders, CIPHER);
+        subscribe(tx.stock, { [hook]: () => void (shelf.parent = tx.orders.getReference(Shelf, 1)) });
+        create("stock", 4);
+      });
+      assert.deepEqual(await rows("orders", "SELECT n, parent_id FROM shelves WHERE id = 3"), [
+        { n: 1003, parent_id: 1 },
+      ]);
+    });
+  }
+
+  inRequest("in a before-commit hook, a later database's `orm.em` is the request's again", async () => {
+    await open(mikro, { strict: true }).run(async (tx) => {
+      subscribe(tx.orders, { beforeTransactionCommit: () => create("stock", 3) });
+    });
+    assert.deepEqual(await counts(), [5, 5]);
+    await em.flush();
+    assert.deepEqual(await counts(), [5, 5, 3]);
   });
 });
 

@@ -14,13 +14,14 @@ async function endWithHook(hooked: Name, changed: Name): Promise<number> {
   const unsaved = { outer: 0, inner: 0 };
   const orms = (["outer", "inner"] as const).map((name) => ({
     name,
-    adapter: { unsaved: () => unsaved[name], flush: async () => ((unsaved[name] = 0), false) },
+    adapter: { unsaved: () => unsaved[name], flush: async () => void (unsaved[name] = 0) },
   }));
   // The casts are safe because the votes use nothing else.
   const tx = new Transaction({ orms } as never, { contender: new Contender(new Contention()) } as never);
   for (const { name } of orms) {
     tx.enlistments.push({ endFunction: async () => void (name === hooked && unsaved[changed]++) } as never);
   }
+  await tx["flush"]({} as never, tx.job.orms);
   await tx["collectVotes"]({} as never);
   return unsaved.outer + unsaved.inner;
 }

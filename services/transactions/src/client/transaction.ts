@@ -21,6 +21,7 @@ import type { Contender } from "./contender.ts";
 import type { Deadlocks } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
 
+type JobOrm = Job<unknown>["orms"][number];
 type Type = OpenParticipant["type"];
 type BranchOf<T extends Type> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
 
@@ -147,6 +148,11 @@ export class Transaction<T = unknown> {
   /** The participant at which a statement has waited for a lock until our own limit. */
   timedOutAt: string | undefined;
   private readonly options: AttemptOptions;
+  /**
+   * How many unsaved changes each ORM had right after its own flush or vote. Its own hooks have left those, and an ordinary
+   * transaction would not save them either. Any further change comes from another ORM's hook.
+   */
+  private readonly leftOver = new Map<JobOrm, number>();
   private hasReturned = false;
   private hasThrown = false;
 
@@ -326,40 +332,34 @@ export class Transaction<T = unknown> {
    */
   private async collectVotes(handles: DistributedTransaction): Promise<void> {
     const { orms } = this.job;
-    const count = () => orms.map(({ name, adapter }) => adapter.unsaved?.(Reflect.get(handles, name)) ?? 0);
-    let before = orms.length > 1 && orms.some(({ adapter }) => adapter.unsaved) ? count() : undefined;
     for (let index = orms.length - 1; index >= 0; index--) {
       await this.enlistments[index]!.endFunction();
-      if (before === undefined) continue;
+      if (orms.length === 1) return;
+      this.leftOver.set(orms[index]!, unsavedIn(handles, orms[index]!));
       // The hooks that have just run may have changed another ORM's entities in memory. An outer ORM can still save them.
-      let now = count();
-      const known = before.with(index, now[index]!);
-      if (now.some((changes, each) => each < index && changes > known[each]!)) {
-        await this.flush(handles, orms.slice(0, index));
-        now = count();
-      }
-      const late = orms.find((_, each) => each >= index && now[each]! > known[each]!);
+      await this.flush(handles, orms.slice(0, index));
+      const late = orms.slice(index).find((orm) => this.needsFlush(handles, orm));
       if (late !== undefined) throw new QuorateError("aborted", `${LATE_CHANGE} ${late.name}: ${HOOK_ADVICE}`);
-      before = now;
     }
   }
 
-  /**
-   * Flushes the ORMs one after the other, as the last step of the application's function. The hooks of a flush may change
-   * another ORM's entities, so the others are due again, unless it was a repeated flush that found nothing to write.
-   */
-  private async flush(handles: DistributedTransaction, orms: Job<T>["orms"]): Promise<void> {
-    const all = orms.filter(({ adapter }) => adapter.flush);
-    const due = new Set(all);
-    let count = 0;
-    for (const orm of due) {
+  /** Flushes the ORMs one after the other, and flushes one again if another's hooks have changed its entities since. */
+  private async flush(handles: DistributedTransaction, orms: readonly JobOrm[]): Promise<void> {
+    for (let count = 0; ; count++) {
+      const orm = orms.find((each) => this.needsFlush(handles, each));
+      if (orm === undefined) return;
       this.checkOpen();
-      if (++count > MAX_FLUSHES * all.length)
+      if (count === MAX_FLUSHES * orms.length)
         throw new QuorateError("aborted", "nothing was committed: the ORMs' hooks change entities in every flush");
-      const hasWritten = await orm.adapter.flush!(Reflect.get(handles, orm.name));
-      if (hasWritten || count <= all.length) for (const other of all) due.add(other);
-      due.delete(orm);
+      await orm.adapter.flush!(Reflect.get(handles, orm.name));
+      if (this.job.orms.length === 1) return;
+      this.leftOver.set(orm, unsavedIn(handles, orm));
     }
+  }
+
+  private needsFlush(handles: DistributedTransaction, orm: JobOrm): boolean {
+    const leftOver = this.leftOver.get(orm);
+    return orm.adapter.flush !== undefined && (leftOver === undefined || unsavedIn(handles, orm) > leftOver);
   }
 
   private async participant<Of extends Type>(
@@ -380,6 +380,10 @@ export class Transaction<T = unknown> {
     call.catch((error: unknown) => this.noteFailure(name, error, 0));
     return call;
   }
+}
+
+function unsavedIn(handles: DistributedTransaction, { name, adapter }: JobOrm): number {
+  return adapter.unsaved?.(Reflect.get(handles, name)) ?? 0;
 }
 
 /** @param deadlineMs - Milliseconds since 1970. */

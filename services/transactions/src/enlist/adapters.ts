@@ -58,10 +58,9 @@ interface MikroManager {
   isInTransaction(): boolean;
   getUnitOfWork(useContext: false): {
     computeChangeSets(): void;
-    getChangeSets(): unknown[];
+    getChangeSets(): { payload: object; meta: { properties: object } }[];
     getCollectionUpdates(): unknown[];
   };
-  getEventManager(): { registerSubscriber(subscriber: object): void };
   transactional(work: never, options?: object): Promise<unknown>;
   getConnection(type: "write"): { getNativeClient(): Promise<unknown> };
 }
@@ -217,19 +216,19 @@ export function fromMikroOrm<Manager extends MikroManager>(
       // The cast is safe because a fork has its parent's type.
       return em.transactional(flushedWork as never, { ...options });
     },
-    async flush(handle) {
-      const fork: Manager = Object(handle);
-      let changes = 0;
-      const afterFlush = ({ uow }: { uow: { getChangeSets(): unknown[] } }) => (changes += uow.getChangeSets().length);
-      fork.getEventManager().registerSubscriber({ afterFlush });
-      await fork.flush();
-      return changes > 0;
-    },
+    flush: (handle) => Object(handle).flush(),
     unsaved(handle) {
       const fork: Manager = Object(handle);
       const uow = fork.getUnitOfWork(false);
       uow.computeChangeSets();
-      return uow.getChangeSets().length + uow.getCollectionUpdates().length;
+      // Fields count too, because an after-hook may have left an entity changed, as one that decrypts a column does. A field
+      // with `onUpdate` does not count, because the computation itself changes it.
+      const fields = uow
+        .getChangeSets()
+        .flatMap(({ payload, meta }) =>
+          Object.keys(payload).filter((key) => !member(member(meta.properties, key), "onUpdate")),
+        );
+      return uow.getChangeSets().length + fields.length + uow.getCollectionUpdates().length;
     },
     optionsForRetry(options) {
       if (member(options, "clear") === false) throw new TypeError("retry cannot be combined with clear: false");

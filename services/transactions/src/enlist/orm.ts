@@ -11,8 +11,8 @@ export interface Adapter<Handle, Options> {
   /** Finds the ORM's pool. Each attempt asks again, because an ORM may create its pool late, or replace it. */
   lender(): Lender | Promise<Lender>;
   readonly open: Open<Handle, Options>;
-  /** Writes the changes that the ORM has kept in memory, and resolves to whether there were any. */
-  readonly flush?: (handle: unknown) => Promise<boolean>;
+  /** Writes the changes that the ORM has kept in memory. */
+  readonly flush?: (handle: unknown) => Promise<void>;
   /** Counts the changes that the ORM has in memory, without calling its hooks. */
   readonly unsaved?: (handle: unknown) => number;
   /** Adds the options that keep an attempt from inheriting the entities of an earlier one. */
