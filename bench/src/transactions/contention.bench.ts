@@ -58,7 +58,7 @@ async function update(tx: DistributedTransaction<Databases>, id: number, isRever
   for (const work of isReversed ? works.toReversed() : works) await work();
 }
 
-/** Compares a load with its baseline. `orders` is the address of PostgreSQL, or of the PgBouncer in front of it. */
+/** Compares a load with its baseline. The pools connect to `orders`, which is PostgreSQL or the PgBouncer in front of it. */
 async function measure(what: string, orders: string, loads: Readonly<Record<string, Load>>): Promise<void> {
   const secret = `file:${passwordFile}`;
   const pools = [0, 1].map(
@@ -70,7 +70,7 @@ async function measure(what: string, orders: string, loads: Readonly<Record<stri
   );
   const clients = pools.map(([p, m]) => {
     const participants = {
-      orders: { url: orders, secret, orm: fromPg(p) },
+      orders: { url: postgres.url, secret, orm: fromPg(p) },
       stock: { url: mariadb.url, secret, orm: fromMysql2(m) },
     };
     return new Transactions<Databases>({ participants, retry: true });

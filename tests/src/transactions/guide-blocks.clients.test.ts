@@ -12,6 +12,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { quorate } from "@quorate/testkit/node-process";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
@@ -106,6 +107,22 @@ test("the drivers accept the guide's isolation level, and Express serves the met
   atEnd(t, () => server.close());
   await once(server, "listening");
   assert.match(await (await fetch(`http://${host}:3000/metrics`)).text(), /^quorate_\S*committed\S* 1$/m);
+});
+
+test("the guide's ORM goes through PgBouncer, and causes no warning", async (t) => {
+  const bouncer = new PgBouncer(postgres);
+  await bouncer.start();
+  atEnd(t, () => bouncer.remove());
+  const warned = t.mock.method(console, "warn");
+  const env = { DIRECT_URL: ORDERS_URL, POOLED_URL: addressOf({ url: bouncer.url, password: postgres.password }) };
+  await runBlock(
+    `${blockWith("DIRECT_URL", "docs/guides/transactions-deployment.md")}
+    await transactions.run(({ orders }) => orders.query("DELETE FROM orders"));
+    await transactions.close();
+    await pool.end();`,
+    { process: { env }, pg, fromPg, Transactions },
+  );
+  assert.deepEqual([await postgres.sql("SELECT count(*)::int FROM orders"), warned.mock.callCount()], [0, 0]);
 });
 
 test("PostgreSQL accepts the setting for prepared transactions", async () => {

@@ -28,8 +28,15 @@ export type Stock = { stock: Enlisted<mysql.PoolConnection> };
 export class PooledClient<Of extends Databases = Databases> extends Transactions<Of> {
   private readonly pools: { end(): Promise<void> }[];
 
-  /** @param options - `connections` is also the size of the pools, and `participants` are further ones without a pool. */
-  constructor(urls: Readonly<Record<keyof Of, string>>, options: Partial<TransactionsOptions> = {}) {
+  /**
+   * @param options - `connections` is also the size of the pools, and `participants` are further ones without a pool.
+   * @param poolUrls - The pools' addresses, where they differ from `urls`.
+   */
+  constructor(
+    urls: Readonly<Record<keyof Of, string>>,
+    options: Partial<TransactionsOptions> = {},
+    poolUrls: Readonly<Record<string, string>> = {},
+  ) {
     const { connections: max = 10 } = options;
     const pools: { end(): Promise<void> }[] = [];
     const kept = <Pool extends (typeof pools)[number]>(pool: Pool): Pool => (pools.push(pool), pool);
@@ -37,7 +44,7 @@ export class PooledClient<Of extends Databases = Databases> extends Transactions
       url.startsWith("postgres")
         ? fromPg(kept(new pg.Pool({ connectionString: url, max }).on("error", () => {})))
         : fromMysql2(kept(mysql.createPool({ uri: url, connectionLimit: max })));
-    const all = Object.entries(urls).map(([name, url]) => [name, { url, orm: ormAt(url) }]);
+    const all = Object.entries(urls).map(([name, url]) => [name, { url, orm: ormAt(poolUrls[name] ?? url) }]);
     super({ ...options, participants: { ...options.participants, ...Object.fromEntries(all) } });
     this.pools = pools;
   }

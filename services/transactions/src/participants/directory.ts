@@ -19,7 +19,8 @@ import { checkedPassword, type PasswordFunction } from "./passwords.ts";
 export interface ParticipantAddress {
   /**
    * The participant's URL, such as `postgres://app@db1:5432/shop`. Quorate opens a few connections of its own to a database,
-   * so that recovery never waits for your pool. `undefined`, as from a missing environment variable, is a `TypeError`.
+   * so that recovery never waits for your pool. If your ORM goes through a pooler such as PgBouncer, give the server's direct
+   * address here. `undefined`, as from a missing environment variable, is a `TypeError`.
    */
   readonly url: string | undefined;
   /** Your ORM or pool for the same database, such as `fromDrizzle(db)`. Without it, runs get no handle for this database. */
@@ -162,8 +163,9 @@ export class Directory {
     try {
       const checked = await checkParticipant(candidate, candidate !== this.databases.at(-1), this.closing.signal);
       const known = { ...checked, ledger: ledgerOf(checked.identity) };
-      for (const warning of checked.warnings) this.logger?.warn({ participant: name }, `${name}: ${warning}`);
-      this.openable.set(name, { ...candidate, identity: checked.identity });
+      const warn = (text: string): void => this.logger?.warn({ participant: name }, `${name}: ${text}`);
+      for (const warning of checked.warnings) warn(warning);
+      this.openable.set(name, { ...candidate, identity: checked.identity, warn });
       this.checked.set(name, known);
       return known;
     } catch (error) {

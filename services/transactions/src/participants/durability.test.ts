@@ -26,3 +26,9 @@ test("a binary log causes a warning only in a database that has to prepare", () 
   assert.deepEqual([warningsWith("ON", false), warningsWith("OFF", true)], [[], []]);
   assert.match(warningsWith("ON", true).join(), /change feed.*dump.*list it last/);
 });
+
+test("that warning names replicas for MariaDB, but not for MySQL", () => {
+  const warningsOf = (version: string) => mariaDbWarnings(new Map(Object.entries({ log_bin: "ON", version })), true);
+  assert.match(warningsOf("10.11.19-MariaDB-log").join(), /crash .* can stop its replicas.*list it last/);
+  assert.doesNotMatch(warningsOf("8.4.2").join(), /replica/);
+});

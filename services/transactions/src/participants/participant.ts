@@ -65,6 +65,8 @@ export interface ParticipantOptions {
    * service.
    */
   readonly queryMs?: number;
+  /** Logs a warning about something that only the application's connections show. */
+  readonly warn?: ((text: string) => void) | undefined;
 }
 
 /** An error of a participant, with the remedy in its message. */

@@ -84,6 +84,12 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
+/**
+ * Runs that wait for a lock can fill a pooler's pool. If we shared that pool, recovery and the search for deadlocks would
+ * queue behind the very runs that wait for them. This is no error, because a proxy without a pool looks the same to us.
+ */
+const SHARED_POOL =
+  'its url leads through the same pooler as its ORM, so after a crash or in a deadlock, waiting runs can fill that pool and stall until they time out: use the direct address of the server as its url, and keep the pooler for the ORM (see "PgBouncer and other poolers" in the guide to deploying transactions)';
 
 export class PostgresParticipant implements Participant, Database {
   readonly type = "postgres";
@@ -104,6 +110,8 @@ export class PostgresParticipant implements Participant, Database {
   private readonly admitted = new WeakMap<object, PostgresSession>();
   /** The roles whose prepared transactions our own user can end. */
   private readonly owners = new Set<string>();
+  /** Logs {@link SHARED_POOL}, and is undefined once it has. */
+  private warn: ParticipantOptions["warn"];
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
@@ -112,6 +120,7 @@ export class PostgresParticipant implements Participant, Database {
     this.url = url;
     this.identity = options.identity;
     this.queryMs = queryMs;
+    this.warn = options.warn;
     this.oldMarkers = new OldMarkers(name, {
       name: "quorate_tx.branches",
       literal: (text) => pg.escapeLiteral(text),
@@ -270,8 +279,10 @@ export class PostgresParticipant implements Participant, Database {
       checkIdentity({ name: this.name, identity: this.identity }, own?.identity);
       throw otherPool(this.name);
     }
-    if (!this.identified.has(link.session) && !this.owners.has(role)) await this.checkOwner(role);
+    const isOwn = this.identified.has(link.session);
+    if (!isOwn && !this.owners.has(role)) await this.checkOwner(role);
     const isPooled = Number(pid) !== Reflect.get(link.real, "processID");
+    if (isPooled && !isOwn) this.checkPool(link);
     this.admitted.set(link.session, { pid, isPooled, hasUserTimeout: Number(version) >= 120_000 });
   }
 
@@ -288,6 +299,16 @@ export class PostgresParticipant implements Participant, Database {
     } catch (error) {
       throw this.explain(error);
     }
+  }
+
+  /** Warns if our own connections get the same pool as this one. A pooler has a pool for each database name and user. */
+  private checkPool({ real }: Link): void {
+    if (this.warn === undefined) return;
+    // This client never connects. It only resolves our address as the driver does, with all defaults.
+    const own = new pg.Client(this.url);
+    if (["host", "port", "database", "user"].some((key) => Reflect.get(real, key) !== Reflect.get(own, key))) return;
+    this.warn(SHARED_POOL);
+    this.warn = undefined;
   }
 
   private async checkOwner(role: string): Promise<void> {
