@@ -11,16 +11,18 @@ import { application } from "./orms.js";
 
 const counts = async (name = "stock") => (await rows(name, "SELECT n FROM shelves ORDER BY id")).map(({ n }) => n);
 for (const name of NAMES) {
-  await setUp(name, "CREATE TABLE shelves (id int PRIMARY KEY, n int, parent_id int)");
-  beforeEach(() => setUp(name, "DELETE FROM shelves", "INSERT INTO shelves VALUES (1, 5, NULL), (2, 5, NULL)"));
+  await setUp(name, "CREATE TABLE shelves (id int PRIMARY KEY, n int, parent_id int, at int)");
+  beforeEach(() => setUp(name, "DELETE FROM shelves", "INSERT INTO shelves (id, n) VALUES (1, 5), (2, 5)"));
 }
 
+let clock = 0;
 const Shelf = new EntitySchema({
   name: "Shelf",
   tableName: "shelves",
   properties: {
     id: { type: "integer", primary: true, autoincrement: false },
     n: { type: "integer" },
+    at: { type: "integer", nullable: true, onUpdate: () => clock },
     parent: { kind: "m:1", entity: () => Shelf, nullable: true },
     children: { kind: "1:m", entity: () => Shelf, mappedBy: "parent" },
   },
@@ -199,6 +201,15 @@ describe("MikroORM", () => {
       }
     });
     for (const name of NAMES) assert.deepEqual(await counts(name), [5, 5, 1003]);
+  });
+
+  inRequest("an after-hook's change stays in memory even if the entity has a timestamp, and time passes", async () => {
+    await open(mikro).run(async (tx) => {
+      (await tx.orders.findOne(Shelf, 1)).n = 7;
+      subscribe(tx.orders, { afterUpdate: ({ entity }) => void (entity.n = -1) });
+      subscribe(tx.stock, { afterFlush: () => void clock++ });
+    });
+    assert.deepEqual(await counts("orders"), [7, 5]);
   });
 
   for (const hook of ["afterCreate", "beforeTransactionCommit"]) {
