@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 
 import { disk, entriesOf, Harness } from "./harness.fixture.ts";
+import { Divergence } from "../log/divergence.ts";
 import { initialConfiguration } from "../membership/changes.ts";
 import { NO_ZXID, type Zxid, zxidOf } from "./zxid.ts";
 
@@ -16,6 +17,8 @@ const propose = (index: number, words: string, commit: Zxid = NO_ZXID) => {
   return { type: "propose", zxid: zxidOf(entries[0]!.term, index), entries, commit } as const;
 };
 const newLeader = { type: "newLeader" } as const;
+const ping = (established: boolean) =>
+  ({ type: "ping", epoch: 3, session: 1, round: 1, sent: 0, established }) as const;
 
 suite("synchronisation, the follower", () => {
   test("NEWLEADER is acknowledged when the history is durable (ZOOKEEPER-3911, ZOOKEEPER-4646)", () => {
@@ -106,8 +109,28 @@ suite("synchronisation, the follower", () => {
     harness.stream("c", propose(2, "x@3", zxidOf(3, 2)), 3);
     assert.deepEqual(harness.held, ["u@1", "x@3"]);
     const bad = { type: "sync", mode: "trunc", zxid: zxidOf(1, 1) } as const;
-    assert.throws(() => harness.stream("c", bad, 3), /zab-H5/);
+    harness.stream("c", bad, 3);
+    assert.deepEqual(harness.held, ["u@1", "x@3"]);
+    assert.throws(() => harness.receive("c", ping(true)), Divergence);
   });
+
+  for (const source of ["a snapshot", "another member"]) {
+    test(`a deposed leader may lack an entry that ${source} has shown to be committed (zab-B11)`, () => {
+      // The leader of epoch 3 lacks the entry w, and is never established. The leader of epoch 4 has committed w.
+      const harness = new Harness(disk(2, "u@1 v@2 w@2"));
+      const configuration = initialConfiguration({ voters: ["a", "b", "c"] });
+      const meta = { index: 3, term: 2, configuration, configurationIndex: 0, sealed: false };
+      if (source === "a snapshot") harness.ask({ type: "install", meta });
+      else harness.notify("b", { acceptedEpoch: 4, commit: zxidOf(2, 3) });
+      harness.followIt("c", 3);
+      harness.clear();
+      harness.stream("c", { type: "sync", mode: "trunc", zxid: zxidOf(2, 2) }, 3);
+      harness.stream("c", newLeader, 3);
+      harness.receive("c", ping(false));
+      assert.deepEqual([harness.zab.commitIndex, harness.held], [3, ["u@1", "v@2", "w@2"]]);
+      assert.deepEqual([harness.records, harness.sent], [[], []], "it neither enters the epoch nor acknowledges");
+    });
+  }
 
   test("a member that has entered the epoch ignores a late TRUNC (zab-B11)", () => {
     const harness = new Harness(disk(2, "u@1 y@2"));

@@ -12,6 +12,7 @@
 import { type Context, type NodeId, unreachable } from "@quorate/kernel";
 
 import { repairLog } from "../leader/repair.ts";
+import { demandAgreement } from "../log/divergence.ts";
 import type { Entry, Index, Term } from "../log/entry.ts";
 import type { History } from "./history.ts";
 import type { Received, Streamed, ZabVocabulary } from "./messages.ts";
@@ -61,6 +62,12 @@ export class FollowerSession {
    * of the history, not only those after its end (zab-B25).
    */
   private isRepairing = false;
+  /**
+   * Whether the leader has asked this node to drop a committed entry. A deposed leader may do that, if this node has
+   * learned of the commit from a snapshot or from another member. So the session only stalls, until the leader either
+   * gives up or shows that it is established (zab-B11).
+   */
+  private isContradicted = false;
 
   constructor(leader: NodeId, attempt: number) {
     this.leader = leader;
@@ -136,6 +143,7 @@ export class FollowerSession {
   }
 
   process(ctx: Ctx, history: History, m: Streamed, commitIndex: Index): Outcome {
+    if (this.isContradicted) return DONE;
     switch (m.type) {
       case "sync":
         return this.synchronise(ctx, history, m, commitIndex);
@@ -175,6 +183,8 @@ export class FollowerSession {
     // Ignore TRUNC if this node has already entered the leader's epoch. All its entries then come from this leader, so
     // the message must be outdated (zab-B11).
     const drops = m.mode === "trunc" && history.currentEpoch < m.epoch;
+    this.isContradicted = drops && common < commitIndex;
+    if (this.isContradicted) return DONE;
     const reconfigured = drops && history.truncate(ctx, common, commitIndex);
     // The leader will send the entries after `common`, the last one that both histories share. If this node's history
     // does not end there now, they cannot be appended, so the session fails.
@@ -231,6 +241,11 @@ export class FollowerSession {
     if (epoch === history.acceptedEpoch && session > 0 && session < this.id) return true;
     if (!this.includes(this.leader, m, history)) return this.id === 0 || ++this.strayPings <= 1;
     this.strayPings = 0;
+    if (this.isContradicted) {
+      // An established leader has every committed entry of an earlier epoch, unless some disks have forgotten it.
+      demandAgreement(!m.established, "zab-H5: committed entries are never dropped");
+      return true;
+    }
     if (this.isMissing(m.sent)) return false;
     this.isAckDue = false;
     history.persist(ctx);

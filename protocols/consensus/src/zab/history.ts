@@ -6,7 +6,6 @@
 
 import { type Context, invariant, type NodeId, type Position, unreachable } from "@quorate/kernel";
 
-import { demandAgreement } from "../log/divergence.ts";
 import type { Configuration, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import { Log } from "../log/log.ts";
 import { joint } from "../membership/changes.ts";
@@ -120,7 +119,7 @@ export class History extends Log {
   /** Drops the uncommitted entries after `last`. Returns whether another configuration is in force now. */
   truncate(ctx: Ctx, last: Index, commitIndex: Index): boolean {
     if (last >= this.lastIndex) return false;
-    demandAgreement(last >= commitIndex, "zab-H5: committed entries are never dropped");
+    invariant(last >= commitIndex, "zab-H5: committed entries are never dropped");
     this.persist(ctx);
     ctx.note({ type: "truncated", from: last + 1, to: this.lastIndex });
     ctx.persist({ type: "history", index: last + 1, entries: [] });
