@@ -265,7 +265,7 @@ export class Host {
   /** Only a log that was resumed needs this, because no other lacks its first entries. The log asks again if it gets lost. */
   private sendSnapshot(group: number, to: NodeId): void {
     const log = this.logs.get(group)!;
-    this.sendInGroup(group, to, { type: "snapshot", meta: log.snapshotMeta(log.commitIndex) });
+    this.sendInGroup(group, to, { type: "snapshot", meta: log.snapshotMeta(log.commitIndex), senderTerm: log.term });
     this.ask(group, OWN_REQUEST, { type: "snapshotFailed", to });
   }
 

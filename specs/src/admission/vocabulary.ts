@@ -25,7 +25,9 @@ export type Frame = { readonly from: NodeId; readonly run: string } & (
       readonly fromDisk: NodeId;
       readonly toDisk: NodeId;
       /** The groups have no state but their logs, so a snapshot consists of its description. */
-      readonly message: VirtualLogVocabulary["Message"] | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
+      readonly message:
+        | VirtualLogVocabulary["Message"]
+        | { readonly type: "snapshot"; readonly meta: SnapshotMeta; readonly senderTerm: number };
     }
 );
 

@@ -60,7 +60,7 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
       const process = this.simulation.process(source);
       if (process === undefined || process.commitIndex < atLeast) continue;
       const meta = process.snapshotMeta(process.commitIndex);
-      this.simulation.request(to, { type: "install", meta });
+      this.simulation.request(to, { type: "install", meta, senderTerm: process.term });
       break;
     }
     this.transfers.set(to, { by, until: this.simulation.now + DEADLINE_MS });

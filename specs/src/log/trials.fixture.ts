@@ -32,6 +32,8 @@ export interface Trials {
    * testShrinking}.
    */
   readonly longSeeds?: { readonly [bug: string]: number };
+  /** The planted bugs that random runs do not find. Each needs a test in which the model checker finds it. */
+  readonly leftToChecker?: readonly string[];
 }
 
 /**
@@ -42,14 +44,14 @@ export function testLog(
   name: string,
   subject: Subject,
   folder: string,
-  { examSeeds = {}, longSeeds = {} }: Trials = {},
+  { examSeeds = {}, longSeeds = {}, leftToChecker = [] }: Trials = {},
 ): void {
   testInvariants(subject, 60);
   testRepair(name, subject);
   testAction(`${name} keeps its invariants when a disk is set back to an older copy`, subject, "restore", "old-copies");
   testAction(`no node of ${name} stops because a member turns hostile`, subject, "subvert", "hostile-member");
   testSnapshots(name, subject);
-  testPlantedBugs(subject, examSeeds);
+  testPlantedBugs({ ...subject, bugs: subject.bugs.filter((bug) => !leftToChecker.includes(bug.name)) }, examSeeds);
   // The shrinking tests take seconds each, so skip them in a quick test run with few seeds. `quorate exam` also
   // exercises shrinking.
   if (SEEDS >= 60) testShrinking(subject, longSeeds);

@@ -25,7 +25,11 @@ for (const search of RAFT_GUIDED.filter(({ name }) => isLong || name !== LONG)) 
     const create = planted(search.bug);
     const { states, violation } = searchGuided(search, { maxStates: 1_000_000 }, create);
     assert.ok(violation, `not found in ${states} states`);
-    assert.match(violation.invariant, /^(raft-I8: n2 leads term \d without|raft-R16:) entry 2 of term 1/);
+    const expected =
+      search.bug === "ignores-the-senders-term"
+        ? /raft-I5: committed entries are never replaced/
+        : /^(raft-I8: n2 leads term \d without|raft-R16:) entry 2 of term 1/;
+    assert.match(violation.invariant, expected);
     const path = Path.along(search.model(create), violation.trace);
     assert.equal(path.broken, violation.invariant);
     if (process.env["QUORATE_TRACES"] === undefined) return;

@@ -5,7 +5,7 @@
  */
 
 import type { Raft, RaftVocabulary } from "@quorate/consensus/raft";
-import { type Action, check, Path, type Verdict } from "@quorate/lab/checker";
+import { type Action, check, type Envelope, Path, type Verdict } from "@quorate/lab/checker";
 
 import { firstLeader, type LogModel, type LogParameters } from "./log.ts";
 import type { RunOptions } from "./checkable.ts";
@@ -39,7 +39,7 @@ const NARROW: LogParameters = {
   slowDisk: true,
 };
 
-const [A, B, C] = ["n1", "n2", "n3"] as const;
+const [A, B, C, D] = ["n1", "n2", "n3", "n4"] as const;
 
 export const RAFT_GUIDED: readonly GuidedSearch[] = [
   {
@@ -62,6 +62,14 @@ export const RAFT_GUIDED: readonly GuidedSearch[] = [
     begins: "an entry that a quorum has committed, and a follower that has not persisted it yet",
     model: (create) => raftModel({ ...NARROW, slowDisk: ["n2"] }, create),
     from: unsyncedTail,
+  },
+  {
+    name: "snapshot-and-deposed-leader",
+    bug: "ignores-the-senders-term",
+    begins: "a snapshot from term 3 that ends with an entry of term 1, and a leader of term 2 that still runs",
+    model: (create) =>
+      oneEntryAtATime({ ...NARROW, nodes: 4, voters: 3, proposers: [B], terms: 4, slowDisk: false }, create),
+    from: snapshotAfterFigure8,
   },
 ];
 
@@ -126,6 +134,34 @@ function unsyncedTail(model: RaftModel): readonly Action<RaftVocabulary>[] {
   // The other servers restart, so they may vote for another leader at once.
   crash(path, A);
   crash(path, C);
+  return path.actions;
+}
+
+/**
+ * Returns the steps to a state in which the fourth server has installed a snapshot whose last entry is older than the
+ * term in which it was committed. A deposed leader of a term in between has another entry at that index.
+ */
+function snapshotAfterFigure8(model: RaftModel): readonly Action<RaftVocabulary>[] {
+  const path = Path.along(model, firstLeader(model));
+  // As in figure 8, the leaders of terms 1 and 2 each append an entry at index 2 that no other server receives.
+  propose(path, A);
+  crash(path, B);
+  crash(path, C);
+  forget(path);
+  lead(path, B, C);
+  const isKept = ({ from, to }: Envelope<RaftVocabulary>): boolean => from === B && to === D;
+  forget(path, (envelope) => !isKept(envelope));
+  // The first server is elected for term 3, and commits its old entry together with a new one.
+  crash(path, A);
+  path.timeout(A, "election");
+  path.settle((envelope) => isBetween(envelope, A, C));
+  lead(path, A, C);
+  path.settle((envelope) => isBetween(envelope, A, C));
+  forget(path, (envelope) => !isKept(envelope));
+  // A snapshot ends at the last entry that its sender has applied, which may be before the commit index.
+  const sender = path.process(A)!;
+  const request = { type: "install", meta: sender.snapshotMeta(2), senderTerm: sender.term } as const;
+  path.perform({ type: "ask", node: D, ask: 0, request });
   return path.actions;
 }
 

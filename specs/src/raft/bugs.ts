@@ -3,6 +3,7 @@
  * it breaks. Scenario ids refer to bugs that other implementations have had.
  */
 
+import type { SnapshotMeta } from "@quorate/consensus";
 import { Raft, type RaftConfig, type RaftVocabulary } from "@quorate/consensus/raft";
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
 import { ForwardingContext, EagerSends } from "@quorate/lab";
@@ -152,6 +153,13 @@ class NeverProbes extends Raft {
 class WithoutAppends extends ForwardingContext<RaftVocabulary> {
   override sendEagerly(to: NodeId, message: RaftVocabulary["Message"]): void {
     if (message.type !== "append") super.sendEagerly(to, message);
+  }
+}
+
+/** Planted bug: with a snapshot, adopts only the term of its last entry. */
+class IgnoresSendersTerm extends Raft {
+  protected override onInstall(ctx: Ctx, id: RequestId, meta: SnapshotMeta): void {
+    super.onInstall(ctx, id, meta);
   }
 }
 
@@ -350,6 +358,14 @@ export const raftBugs: readonly Planted<RaftConfig, Raft>[] = [
     ["swarm"],
     (config) => new NeverProbes(config),
     { inflightMessages: 1 },
+  ),
+  planted(
+    "ignores-the-senders-term",
+    "a follower that installs a snapshot adopts the sender's term (raft-R23; figure 13)",
+    ["raft-I5", "raft-I6"],
+    ["cut-new-leaders", "leader-and-follower"],
+    (config) => new IgnoresSendersTerm(config),
+    { nodes: 5, appendBytes: 1, keepEntries: 1 },
   ),
   planted(
     "unknown-is-absent",

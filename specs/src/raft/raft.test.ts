@@ -33,7 +33,10 @@ const examSeeds = {
 
 const longSeeds = { "campaigns-before-durable": 85, "votes-before-durable": 1 };
 
-testLog("Raft", subject, "raft", { examSeeds, longSeeds });
+// The test in models/raft-guided.long.test.ts finds this one.
+const leftToChecker = ["ignores-the-senders-term"];
+
+testLog("Raft", subject, "raft", { examSeeds, longSeeds, leftToChecker });
 
 test("the linearizability checker accepts the histories of Raft's clients", () => {
   for (const scenario of ["swarm", "pause-lease-holder", "partitions"]) {

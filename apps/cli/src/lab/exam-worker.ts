@@ -96,7 +96,9 @@ function foundByModel(protocol: string, bug: string, maxStates?: number): Partia
   if (violation === undefined) return { states };
   const text = violation.invariant;
   const path = violation.trace.length;
-  return { found: true, by: "checker", model, states, path, invariant: text.split(":", 1)[0]!, text };
+  // If a node has rejected a message, the text begins with the error's class, and then names the rule.
+  const invariant = text.replace(/^MalformedInput: /, "").split(":", 1)[0]!;
+  return { found: true, by: "checker", model, states, path, invariant, text };
 }
 
 parentPort?.on("message", (paper: Paper) => {

@@ -496,7 +496,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       case "committed":
         return this.commitTo(ctx, Math.min(request.index, this.knownIndex));
       case "install":
-        return this.onInstall(ctx, id, request.meta);
+        return this.onInstall(ctx, id, request.meta, request.senderTerm);
       case "snapshotSent":
         return this.onSnapshotSent(ctx, request.to, request.index);
       case "snapshotFailed":
@@ -651,7 +651,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected abstract get isChanging(): boolean;
 
   /** Continues from a snapshot that this node has received. */
-  protected abstract onInstall(ctx: LeaderContext, id: RequestId, meta: SnapshotMeta): void;
+  protected abstract onInstall(ctx: LeaderContext, id: RequestId, meta: SnapshotMeta, senderTerm?: Term): void;
 
   /** Called on the leader when member `to` has received a snapshot that ends at `index`. */
   protected abstract onSnapshotSent(ctx: LeaderContext, to: NodeId, index: Index): void;

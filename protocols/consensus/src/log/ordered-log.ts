@@ -6,7 +6,7 @@
  * The duties of the caller (log-D1…) and the guarantees of a log (log-L1…) are in PROTOCOL.md.
  */
 
-import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
+import type { Context, NodeId, Process, Vocabulary } from "@quorate/kernel";
 
 import type { Configuration, Entry, Index, SnapshotMeta, Term } from "./entry.ts";
 import type { ChangeRefused, MembershipChange } from "../membership/changes.ts";
@@ -37,8 +37,11 @@ export type LogRequest =
    * can tell a {@link VirtualLog} to continue with another engine.
    */
   | { readonly type: "seal"; readonly data: Uint8Array }
-  /** Continues from a snapshot that was received completely. */
-  | { readonly type: "install"; readonly meta: SnapshotMeta }
+  /**
+   * Continues from a snapshot that was received completely. `senderTerm` is the sender's term when it took the snapshot
+   * (the `term` of Raft's `InstallSnapshot`). It is missing if the sender runs an earlier build.
+   */
+  | { readonly type: "install"; readonly meta: SnapshotMeta; readonly senderTerm?: Term | undefined }
   /** Reports the outcome of the transfer that a `snapshotWanted` output asked for ({@link LogOutput}). Not answered. */
   | { readonly type: "snapshotSent"; readonly to: NodeId; readonly index: Index }
   | { readonly type: "snapshotFailed"; readonly to: NodeId }
@@ -197,6 +200,12 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
    * keeps the fixed timeouts of its paper, which is what a lesson or a model checker wants.
    */
   noteMessage?(ctx: { readonly self: NodeId; readonly now: number }, from: NodeId): void;
+
+  /**
+   * Moves on to the term of a snapshot's sender, if that is later than this node's (raft-R23). A log need not implement
+   * this if a deposed leader cannot contradict its snapshot.
+   */
+  adoptTerm?(ctx: Context<L>, term: Term): void;
 
   /**
    * During recovery, hands over the entry at `index`, which will then not be output. It must be the first entry that the

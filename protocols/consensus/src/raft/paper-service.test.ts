@@ -72,6 +72,19 @@ test("raft-R22: a snapshot replaces an uncommitted configuration, also one with 
   );
 });
 
+test("raft-R23, figure 8: after a snapshot, a follower rejects the leaders before its sender's term", () => {
+  const harness = new Harness([1]);
+  harness.receive("b", { type: "heartbeat", term: 3, round: 1, commit: 0 });
+  harness.clear();
+  harness.ask({ type: "install", meta: meta(2, 2), senderTerm: 4 });
+  assert.deepEqual(harness.records, [
+    { type: "state", term: 4, votedFor: undefined },
+    { type: "snapshot", meta: meta(2, 2) },
+  ]);
+  harness.receive("b", { type: "append", term: 3, prevIndex: 2, prevTerm: 3, entries: [], commit: 1 });
+  assert.equal(harness.lastTo("b", "heartbeatAck").term, 4);
+});
+
 test("raft-R22: a snapshot before the commit index is refused, and so is one for a leader", () => {
   const harness = leader();
   const id = harness.ask({ type: "install", meta: meta(9, 9) });

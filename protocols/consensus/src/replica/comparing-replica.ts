@@ -486,12 +486,12 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (execution.stop?.type !== "discarded") return super.onPiece(ctx, from, message);
     const received = this.receiver.onPiece(ctx, from, message, Math.max(this.applied - 1, 0), execution);
     if (received === undefined) return;
-    const { meta, state } = received;
+    const { meta, senderTerm, state } = received;
     this.pending = { origin: undefined, state };
     // The disk keeps the discarded state until the next checkpoint. If the node restarts before then, it fetches
     // another snapshot.
     if (meta.index <= execution.lastCommitted) this.onInstalled(ctx, meta);
-    else this.report(ctx, { type: "install", meta });
+    else this.report(ctx, { type: "install", meta, senderTerm });
     this.endTransfer(ctx, from, message);
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
   }

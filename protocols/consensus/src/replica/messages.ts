@@ -202,8 +202,12 @@ export interface SnapshotEnd {
 export interface Piece {
   /** Offset of the piece in the snapshot. */
   readonly offset: number;
+  /**
+   * The snapshot's bytes. The last piece has none of those, and holds the sender's term here instead (raft-R23).
+   * Earlier builds send it empty and ignore what it holds, whereas they would reject a new field in the trailer.
+   */
   readonly data: Uint8Array;
-  /** The snapshot's trailer. Only the last piece has it, and that piece has no data. */
+  /** The snapshot's trailer. Only the last piece has it. */
   readonly end: SnapshotEnd | undefined;
 }
 

@@ -6,9 +6,9 @@
  * (replica-S21).
  */
 
-import type { NodeId } from "@quorate/kernel";
+import { encode, type NodeId, uint } from "@quorate/kernel";
 
-import type { Index, SnapshotMeta } from "../log/entry.ts";
+import type { Index, SnapshotMeta, Term } from "../log/entry.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import type { ValueRef } from "../values/value-disk.ts";
 import { ValueReader } from "../values/value-pieces.ts";
@@ -23,6 +23,8 @@ const MAX_BYTES = 16 << 20;
 /** A snapshot that the sender has opened for reading, with its metadata. */
 export interface OpenedSnapshot {
   readonly meta: SnapshotMeta;
+  /** This node's term when it opened the snapshot. All of the snapshot's entries were committed by that term. */
+  readonly term: Term;
   readonly source: SnapshotSource;
 }
 
@@ -71,7 +73,7 @@ export function openSnapshot<L extends LogVocabulary, R>(
   { log, execution }: Original<L, R>,
   omitted: ValueRef,
 ): OpenedSnapshot {
-  return { meta: log.snapshotMeta(execution.applied), source: execution.snapshot(omitted) };
+  return { meta: log.snapshotMeta(execution.applied), term: log.term, source: execution.snapshot(omitted) };
 }
 
 export class Outgoing {
@@ -176,7 +178,7 @@ export class Outgoing {
     } else if (snapshot === undefined) this.isCaughtUp = true;
     else {
       const end = { meta: snapshot.meta, checksum: this.checksum };
-      this.pieces.push({ offset, data: new Uint8Array(0), end });
+      this.pieces.push({ offset, data: encode(uint, snapshot.term), end });
       this.isRead = true;
     }
     return true;

@@ -534,9 +534,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     const { commitIndex } = this.log;
     const received = this.receiver.onPiece(ctx, from, message, commitIndex, this.execution);
     if (received === undefined) return;
-    const { meta, state } = received;
+    const { meta, senderTerm, state } = received;
     this.pending = { origin: undefined, state };
-    this.report(ctx, { type: "install", meta });
+    this.report(ctx, { type: "install", meta, senderTerm });
     this.endTransfer(ctx, from, message);
   }
 

@@ -9,9 +9,9 @@
  * that are still missing when the mark arrives count as lost.
  */
 
-import { MalformedInput, type NodeId } from "@quorate/kernel";
+import { demand, MalformedInput, type NodeId, Reader, uint } from "@quorate/kernel";
 
-import type { Index, SnapshotMeta } from "../log/entry.ts";
+import { type Index, ORDINALS, type SnapshotMeta, type Term } from "../log/entry.ts";
 import type { Values } from "../values/values.ts";
 import {
   isMark,
@@ -70,6 +70,8 @@ interface Incoming<State> {
 
 export interface ReceivedSnapshot<State> {
   readonly meta: SnapshotMeta;
+  /** The sender's term, unless the sender runs an earlier build, which does not send it. */
+  readonly senderTerm: Term | undefined;
   readonly state: State;
 }
 
@@ -159,9 +161,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
       // Do not finish until the snapshot's large values are on disk. This check is repeated when the sender's next
       // periodic probe (mark) arrives.
       if (state.values?.sync() === false) return undefined;
+      const senderTerm = senderTermOf(early.get(state.length)!);
       state.finish();
       this.end(ctx);
-      return { meta: end.meta, state };
+      return { meta: end.meta, senderTerm, state };
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
       this.drop(ctx);
@@ -256,6 +259,14 @@ export class SnapshotReceiver<State extends StateBuilder> {
     this.incoming = undefined;
     ctx.cancelTimer("pieces");
   }
+}
+
+/** Reads the sender's term from a snapshot's last piece. Any bytes after it are left for later releases to use. */
+function senderTermOf({ data }: Piece): Term | undefined {
+  if (data.length === 0) return undefined;
+  const term = uint.read(new Reader(data));
+  demand(term < ORDINALS, "its sender's term is too high");
+  return term;
 }
 
 function isSame(a: TransferId, b: TransferId): boolean {

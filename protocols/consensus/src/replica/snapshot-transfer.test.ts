@@ -48,6 +48,7 @@ class Node implements PartContext {
   readonly sender: SnapshotSender = new SnapshotSender();
   receiver: SnapshotReceiver<Bytes> = new SnapshotReceiver(WINDOW_BYTES);
   received: Bytes | undefined;
+  senderTerm: number | undefined;
   readonly self: NodeId;
 
   constructor(self: NodeId) {
@@ -92,7 +93,7 @@ class Node implements PartContext {
   begin(to: NodeId, pieces: number, fill: number = 7, size: number = PIECE_BYTES): void {
     let left = pieces;
     const source = { next: () => (left-- > 0 ? new Uint8Array(size).fill(fill) : undefined), close: () => {} };
-    this.sender.begin(this, 1, to, undefined, { meta: META, source });
+    this.sender.begin(this, 1, to, undefined, { meta: META, term: 4, source });
   }
 
   deliver(from: NodeId, message: ReplicaPeerMessage): void {
@@ -101,7 +102,7 @@ class Node implements PartContext {
     }
     if (message.type !== "piece") return;
     const received = this.receiver.onPiece(this, from, message, COMMITTED, states);
-    if (received !== undefined) this.received = received.state;
+    if (received !== undefined) [this.received, this.senderTerm] = [received.state, received.senderTerm];
   }
 
   take<T extends ReplicaPeerMessage["type"]>(type: T): readonly Message<T>[] {
@@ -132,6 +133,22 @@ test("replica-S6: a snapshot arrives completely, and each piece is stored once",
   assert.deepEqual(b.records[0]?.origin, { node: "a", epoch: 1, stream: 1 });
   assert.equal(b.receiver.isReceiving, false);
   assert.equal(b.timeoutMs, undefined);
+});
+
+test("raft-R23: the last piece carries the sender's term, and an earlier build's last piece is accepted without it", () => {
+  const a = new Node("a");
+  a.begin("b", 0);
+  const [last] = a.take("piece");
+  assert.deepEqual(last!.data, Uint8Array.of(4));
+  for (const [data, term] of [
+    [last!.data, 4],
+    [new Uint8Array(0), undefined],
+    [Uint8Array.of(4, 9, 9), 4],
+  ] as const) {
+    const b = new Node("b");
+    b.deliver("a", { ...last!, data });
+    assert.deepEqual([b.received?.length, b.senderTerm], [0, term]);
+  }
 });
 
 test("a sender has at most a window in flight", () => {
@@ -195,7 +212,7 @@ function overSlowLink(pieceMs: number, outageMs: number = 0): number {
     for (const request of b.take("pieceRequest")) a.deliver("b", request);
     queue.push(...a.take("piece"));
     if (queue.length === 0) continue;
-    if (queue[0]!.data.length > 0) {
+    if (queue[0]!.data.length > 0 && queue[0]!.end === undefined) {
       if ((busyMs += 50) < pieceMs) continue;
       [carried, busyMs] = [carried + 1, 0];
     }

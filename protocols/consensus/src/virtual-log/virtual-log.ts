@@ -345,7 +345,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
 
   onRequest(ctx: Ctx, id: RequestId, request: LogRequest): void {
     const { type } = request;
-    if (type === "install") return this.install(ctx, id, request.meta);
+    if (type === "install") return this.install(ctx, id, request.meta, request.senderTerm);
     const isReport = REPORTS.has(type);
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
@@ -517,11 +517,11 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     ctx.outputEagerly({ type: "snapshotWanted", to: node, atLeast: this.delivered, sources });
   }
 
-  private install(ctx: Ctx, id: RequestId, meta: SnapshotMeta): void {
+  private install(ctx: Ctx, id: RequestId, meta: SnapshotMeta, senderTerm: Term = 0): void {
     const { generation = this.generation, index } = meta;
     const own = this.hasBegun ? this.generation.number : 0;
     if (generation.number === own) {
-      this.current.request(ctx, id, { type: "install", meta: withoutGeneration(meta) });
+      this.current.request(ctx, id, { type: "install", meta: withoutGeneration(meta), senderTerm });
       return this.passOutputs(ctx);
     }
     const isKnown = this.config.engines[generation.engine] !== undefined;
@@ -536,6 +536,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     ctx.output({ type: "installed", meta });
     ctx.reply(id, { type: "installed" });
     this.begin(ctx, this.current, false);
+    this.current.log.adoptTerm?.(this.current.context(ctx), senderTerm);
     this.passOutputs(ctx);
   }
 

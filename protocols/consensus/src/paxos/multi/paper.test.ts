@@ -394,6 +394,17 @@ test("paxos-M19: a snapshot keeps what was accepted beyond it", () => {
   assert.deepEqual([harness.paxos.commitIndex, harness.paxos.log.ballotAt(3)], [2, b1]);
 });
 
+test("paxos-M19: a deposed leader's value for a slot within a snapshot is ignored, and is no divergence", () => {
+  const harness = new Harness();
+  harness.accept(b1, 1, 0, "x", "y");
+  const configuration = initialConfiguration({ voters: ["a", "b", "c"] });
+  const meta = { index: 2, term: 1, configuration, configurationIndex: 0, sealed: false };
+  harness.ask({ type: "install", meta, senderTerm: 4 });
+  harness.accept(c2, 2, 1, "other", "z");
+  assert.deepEqual(harness.paxos.log.base, { index: 2, term: 1 });
+  assert.deepEqual([harness.paxos.commitIndex, harness.paxos.log.ballotAt(3)], [2, c2]);
+});
+
 test("paxos-M19: an acceptor that has compacted the requested slots promises and sends a snapshot", () => {
   const harness = new Harness();
   harness.accept(b1, 1, 2, "x", "y");
