@@ -23,7 +23,7 @@ ENV QUORATE_DATA_DIR=/var/lib/quorate
 ENV QUORATE_OPERATOR_TOKEN_FILE=/etc/quorate/operator-token
 ENV QUORATE_HOST=0.0.0.0
 # docs/operating/containers.md says which port belongs to which service.
-EXPOSE 7500 7501 7502 7503 7504 7505 7505/udp 7507 7508 7509/udp
+EXPOSE 7500 7501 7502 7503 7504 7507 7508 7509/udp
 # The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]

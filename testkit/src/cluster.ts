@@ -75,7 +75,7 @@ export interface ClusterOptions {
   readonly names?: readonly NodeName[];
   /** The protocol that replicates the store. Default: `QUORATE_TEST_ENGINE`, or `raft`. */
   readonly engine?: EngineName;
-  /** The services that the nodes run. Default: `etcd,serf`, or only `etcd` if the cluster is proxied. */
+  /** The services that the nodes run. Default: `etcd`. */
   readonly services?: string;
   /** Further flags of `quorate serve`, for every node. */
   readonly flags?: readonly string[];
@@ -147,7 +147,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.initializes = options.initializes ?? !isOld;
     // The cast relies on the environment variable naming one of the engines.
     this.engine = engine ?? (process.env["QUORATE_TEST_ENGINE"] as EngineName | undefined) ?? "raft";
-    const served = services ?? (proxied ? "etcd" : "etcd,serf");
+    const served = services ?? "etcd";
     const consensus = served.includes("etcd") ? ["--consensus", `etcd=${this.engine}`] : [];
     this.flags = [...consensus, "--services", served, ...flags];
     this.security = tls ? new Security(this.directory, this.host) : undefined;

@@ -140,7 +140,7 @@ function addAgent(root: Command, terminal: Terminal, onEnd: OnEnd): void {
         "quorate agent -node n1 -bind 10.0.0.1",
         "quorate agent -node n2 -bind 10.0.0.2 -retry-join 10.0.0.1 -tag role=web",
         "quorate agent -config-dir /etc/serf -event-handler user:deploy=deploy.sh",
-      )}\n\nFlags and files are those of serf agent, with one dash or two. See services/serf/README.md.`,
+      )}\n\nFlags and files are those of serf agent, with one dash or two. See docs/guides/serf.md.`,
     )
     .action(async (flags) => onEnd(await (await import("./agent/run.ts")).agent(flags, terminal)));
 }

@@ -168,7 +168,7 @@ test("each port can be set, and the error names one that is in use", async (t) =
   await new Promise<void>((resolve) => taken.listen(0, "127.0.0.1", resolve));
   t.after(() => taken.close());
   const { port } = taken.address() as AddressInfo;
-  const flags = ["--http-port", "--peer-port", "--etcd-port", "--serf-port", "--serf-rpc-port"];
+  const flags = ["--http-port", "--peer-port", "--etcd-port"];
   const attempts = flags.map((flag) => {
     const dir = temporaryDirectory(t);
     return run(argumentsFor(dir, flag, `${port}`, "--log-level", "silent"));
@@ -203,15 +203,6 @@ test("a node starts again without an answer to --join after its first start fail
   assert.equal(failed.status, EXIT.passing);
   contact.close();
   await new Running(t, [...flags, "--join", `http://127.0.0.1:${port}`]).line((line) => line.startsWith("n2 serves"));
-});
-
-test("a node with a gossip key has no RPC port for the serf command", async (t) => {
-  const dir = temporaryDirectory(t);
-  const key = path.join(dir, "gossip.key");
-  fs.writeFileSync(key, `${Buffer.alloc(32, 7).toString("base64")}\n`);
-  const node = new Running(t, argumentsFor(dir, "--gossip-key-file", key));
-  const line = await node.line((each) => each.startsWith("n1 serves") && each.includes("serf"));
-  assert.doesNotMatch(line, /serf-rpc/);
 });
 
 test("a node does not listen beyond this machine without TLS", async (t) => {

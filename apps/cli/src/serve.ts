@@ -156,8 +156,7 @@ export async function runNode(
     if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
-    // Stop gracefully if the cluster has removed this node. The other members' gossip then lists the node as left, not
-    // as failed.
+    // Stop gracefully if the cluster has removed this node, so that its clients get their last answers.
     await node.stop(isRemoval(reason.error) ? GRACE_MS : 0);
     if (isRemoval(reason.error)) throw reason.error;
     const text = `stopped itself: ${reasonOf(reason.error)}`;

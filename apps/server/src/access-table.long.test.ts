@@ -33,12 +33,6 @@ const NODE_RULES = {
     /members/claim /consensus/defrag`,
 };
 
-/**
- * Ports whose routes are not tested. `peer` and `serf` are for members, which authenticate with their own certificates
- * and key.
- */
-const WITHOUT_ROUTES = new Set(["peer", "serf"]);
-
 function filesOf(t: TestContext): (content: string) => string {
   const directory = temporaryDirectory(t);
   return (content) => {
@@ -135,7 +129,8 @@ async function walk(t: TestContext, running: string, declared: readonly Declared
   const sets = [...(await ownRoutes(addresses["http"]!)), ...opened.flat()];
 
   await t.test("each port and route has a rule, and each rule a route", () => {
-    const ports = new Set([...WITHOUT_ROUTES, ...sets.map(({ port }) => port.split(" ")[0])]);
+    // The peer port has no routes. It is for members, which authenticate with their own certificates.
+    const ports = new Set(["peer", ...sets.map(({ port }) => port.split(" ")[0])]);
     const served = sets.flatMap(({ port, routes = [] }) => Array.from(routes, (route) => `${port} ${route}`));
     const ruled = sets.flatMap((set) => rulesOf(set).map(([route]) => `${set.port} ${route}`));
     const missing = [
@@ -184,7 +179,7 @@ test("a node that requires certificates serves no client without one, even on it
   const addresses = await start(t, { ...files, clientCertAuth: true });
   for (const [port, address] of Object.entries(addresses)) {
     // DNS has no credentials, and serves only files that every client may read.
-    if (WITHOUT_ROUTES.has(port) || port === "dns") continue;
+    if (port === "peer" || port === "dns") continue;
     const socket = tls.connect({ ...parseAddress(address)!, ca: authority.pem }).resume();
     await assert.rejects(once(socket, "close"), /certificate required/, port);
   }

@@ -35,7 +35,7 @@ test("no two services share a setting, a port or the id of a group", () => {
   const offsets = ports.map(({ offset }) => offset);
   assert.deepEqual(repeated(offsets), []);
   assert.ok(7500 + Math.max(...offsets) < portBaseOf(7500, 1));
-  const ids = catalogue.flatMap(({ groupId, groupCount }) => (groupId === 0 ? [] : range(groupId, groupCount)));
+  const ids = catalogue.flatMap(({ groupId, groupCount }) => range(groupId, groupCount));
   assert.deepEqual(repeated(ids), []);
   assert.ok(Math.max(...ids) < 100, "higher ids belong to applications");
 });

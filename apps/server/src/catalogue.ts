@@ -10,11 +10,8 @@ import * as listed from "./services.ts";
 // The cast is safe because each service's functions are only called with that service's own settings.
 const all = Object.values(listed) as readonly unknown[] as readonly Service[];
 
-/** All services, in the order in which they start: by `groupId`, those without a group last. */
-export const catalogue: readonly Service[] = [
-  ...all.filter(({ groupId }) => groupId > 0).toSorted((a, b) => a.groupId - b.groupId),
-  ...all.filter(({ groupId }) => groupId === 0),
-];
+/** All services, in the order in which they start, which is by `groupId`. */
+export const catalogue: readonly Service[] = all.toSorted((a, b) => a.groupId - b.groupId);
 
 /** Services that a node runs by default. */
 export const USUAL_SERVICES: readonly string[] = catalogue.filter(({ isDefault }) => isDefault).map(({ name }) => name);
@@ -44,7 +41,7 @@ export function engineOf({ name, engines }: Service, chosen: ReadonlyMap<string,
   return chosen.get(name) ?? engines[0] ?? "";
 }
 
-/** Lists the service names for a message to the user, such as `etcd, serf`. */
+/** Lists the service names for a message to the user, such as `etcd, chubby`. */
 export function serviceChoices(): string {
   return catalogue.map(({ name }) => name).join(", ");
 }

@@ -88,8 +88,6 @@ const UPKEEP_MS = 1000;
 const MIN_SLOW_MS = 250;
 const HTTP_TIMEOUT_MS = 700;
 const READY_MS = 20;
-/** How long the unreplicated services wait at startup for the replicated ones to elect leaders. */
-const LEADER_MS = 1000;
 
 export class RunningNode {
   private readonly options: RunningNodeOptions;
@@ -166,9 +164,6 @@ export class RunningNode {
    * @throws HostError, StorageError, or a service's error. In that case the node has been stopped again.
    */
   async start(): Promise<Addresses> {
-    // Replicated services start first, so that they serve while the others are still loading.
-    const replicated = this.definitions.filter(({ groupId }) => groupId > 0);
-    const others = this.definitions.filter(({ groupId }) => groupId === 0);
     const { settings, onFatal } = this.options;
     const { dataDir, listeners } = settings;
     const hasListeners = listeners !== undefined;
@@ -176,7 +171,7 @@ export class RunningNode {
     try {
       // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
-      for (const definition of replicated) await this.supervisor.prepare(definition);
+      for (const definition of this.definitions) await this.supervisor.prepare(definition);
       if (needsMemberList(settings)) this.replicate(memberList());
       if (hasListeners) recallAnnounced(dataDir, this.node);
       const peer = await this.node.start();
@@ -188,18 +183,12 @@ export class RunningNode {
         adoptSettings(settings, this.node, () => this.members.known(), this.stopping.signal).catch(onFatal);
       }
       this.options.onListening?.(this.addresses);
-      for (const definition of replicated) await this.supervisor.listen(definition);
+      for (const definition of this.definitions) await this.supervisor.listen(definition);
       this.announce();
       this.history.start();
       this.startUpkeep();
       this.watchGroups();
-      if (others.length > 0) await this.hasLeaders();
-      for (const definition of others) {
-        await this.supervisor.prepare(definition);
-        await this.supervisor.listen(definition);
-      }
       this.supervisor.endStart();
-      this.announce();
       if (this.reporter.phase === "starting") this.reporter.phase = "serving";
     } catch (error) {
       await this.stop(0);
@@ -536,15 +525,6 @@ export class RunningNode {
         if (group.isLeader) for (const change of changes) this.history.add(group.name, change);
       });
       report();
-    }
-  }
-
-  private async hasLeaders(): Promise<void> {
-    const deadline = performance.now() + LEADER_MS;
-    const { groups } = this.node;
-    while (performance.now() < deadline && !this.stopping.signal.aborted) {
-      if (groups.every((group) => group.status().leader !== undefined)) return;
-      await pause(10, { signal: this.stopping.signal });
     }
   }
 }

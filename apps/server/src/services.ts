@@ -8,5 +8,4 @@ export { chubby } from "@quorate/chubby/service";
 export { documents } from "@quorate/documents/service";
 export { etcd } from "@quorate/etcd/service";
 export { ethereum } from "@quorate/ethereum/service";
-export { serf } from "@quorate/serf/service";
 export { zookeeper } from "@quorate/zookeeper/service";

@@ -143,7 +143,7 @@ test("a cluster that cannot start says why", async () => {
 });
 
 test("a cluster starts if its first service has no leader", { timeout: 20_000 }, async (t) => {
-  const { cluster } = await start(t, { nodes: 1, services: ["serf", "etcd"] });
+  const { cluster } = await start(t, { nodes: 1, services: ["ethereum", "etcd"] });
   assert.equal(await cluster.leader(), "n1");
 });
 

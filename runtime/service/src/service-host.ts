@@ -161,8 +161,6 @@ export interface PreparedService {
   readonly openBackup?: ((mayBeStale: boolean) => Promise<OwnBackup | string>) | undefined;
   /** The read-only HTTP requests through which the status page fetches the service's data. */
   readonly views?: readonly View[];
-  /** The members' states, if the service knows them: name → status. */
-  readonly membership?: () => Readonly<Record<string, string>>;
   /** Additional routes of the service on the node's HTTP port. */
   readonly routes?: ReadonlyMap<string, Route>;
   /** The WebSocket endpoints that the service handles on the node's HTTP port, by path prefix. */

@@ -29,7 +29,7 @@ export interface Service<S = object> {
   readonly isDefault?: boolean;
   /**
    * The id of the service's first group or process, which marks its records and messages. It must be below 100 and must
-   * never change. 0 if the service has none.
+   * never change.
    */
   readonly groupId: number;
   /** How many consecutive group ids the service uses. Default 1. */
@@ -54,8 +54,6 @@ export interface Service<S = object> {
    * the member list.
    */
   readonly needsMemberList?: (settings: S, founderCount: number) => boolean;
-  /** Returns the flags that must be added before other machines may reach the service, or "" if none is missing. */
-  readonly missingForExposure?: (settings: S) => string;
   /**
    * Names of the settings that restrict clients' access when they are non-empty. Once a node has run with such a
    * setting, it refuses to start without it.

@@ -11,9 +11,8 @@ import { type EventHandler, EventHandlers } from "./agent/handlers.ts";
 import { LogHub } from "./agent/log-hub.ts";
 import { registerMetrics } from "./metrics.ts";
 import { RpcServer } from "./rpc/server.ts";
-import type { SessionOptions } from "./rpc/session.ts";
 
-export interface SerfServiceOptions extends Pick<SessionOptions, "isOperatorKey"> {
+export interface SerfServiceOptions {
   readonly config: AgentConfig;
   /** Address for clients such as the `serf` command; `undefined` for no RPC port. */
   readonly rpc: Address | undefined;
@@ -43,7 +42,7 @@ export class SerfService {
   private removeMetrics: (() => void) | undefined;
 
   constructor(options: SerfServiceOptions) {
-    const { config, rpcAuthKey: authKey, isOperatorKey, onStopped } = options;
+    const { config, rpcAuthKey: authKey, onStopped } = options;
     this.options = options;
     const { logLevel = "info", logSink = toStandardError } = options;
     this.logs = new LogHub(config.name, logLevel, logSink);
@@ -70,7 +69,7 @@ export class SerfService {
       this.stop();
       onStopped(undefined);
     };
-    this.rpc = new RpcServer({ agent, logs: this.logs, handlers: this.handlers, authKey, isOperatorKey, onLeft });
+    this.rpc = new RpcServer({ agent, logs: this.logs, handlers: this.handlers, authKey, onLeft });
     agent.subscribe((event) => this.handlers.handle(event));
   }
 

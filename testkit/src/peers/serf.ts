@@ -148,6 +148,10 @@ export class SerfCluster {
     return `${this.agent(name).host}:7373`;
   }
 
+  pid(name: string): number {
+    return this.agent(name).process.pid;
+  }
+
   private agent(name: string): Agent {
     const agent = this.agents.get(name);
     assert.ok(agent !== undefined, `no agent ${name}`);

@@ -18,7 +18,7 @@ import { readDeployment } from "../node/deployment.ts";
 import { IMAGE } from "./image.ts";
 
 const INSTALL_MS = 300_000;
-const SERVICES = ["chubby", "documents", "etcd", "ethereum", "serf", "zookeeper"];
+const SERVICES = ["chubby", "documents", "etcd", "ethereum", "zookeeper"];
 
 /** Installs the package as the Dockerfile does, with `root` in place of the image's root directory. */
 async function install(root: string): Promise<void> {

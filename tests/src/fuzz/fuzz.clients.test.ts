@@ -6,12 +6,11 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { SerfCluster } from "@quorate/testkit/peers/serf";
 
 import { Random } from "../../../kernel/dist/index.js";
 import { Keyring } from "../../../services/serf/dist/wire/keyring.js";
@@ -43,19 +42,28 @@ const MEMORY_MB = 512;
  */
 const WORST_P99_MS = 15_000;
 
-/** The key that encrypts gossip in the secured cluster. */
+/** The key that encrypts gossip at the secured agent. */
 const KEY = Buffer.alloc(32, 7);
 
 for (const isSecured of [false, true]) {
   const name = isSecured ? "a secured" : "an open";
   test(`the nodes of ${name} cluster survive ${SECONDS / 2} s of arbitrary input on every port`, async (t) => {
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-fuzz-"));
-    t.after(() => fs.rmSync(directory, { recursive: true }));
-    const keyFile = path.join(directory, "gossip.key");
-    fs.writeFileSync(keyFile, KEY.toString("base64"), { mode: 0o600 });
-    const flags = isSecured ? ["--gossip-key-file", keyFile] : [];
-    await withCluster({ tls: isSecured, services: "all", flags }, (cluster) => fuzz(t, cluster));
+    await withCluster({ tls: isSecured, services: "all" }, (cluster) => fuzz(t, cluster));
   });
+
+  test(`${name} Serf agent survives ${SECONDS / 10} s of arbitrary input on every port`, (t) =>
+    SerfCluster.with(async (cluster) => {
+      const flags = isSecured ? [cluster.configuration({ encrypt_key: KEY.toString("base64") })] : [];
+      await cluster.start("q", "a", { flags });
+      const fuzzer = new Fuzzer();
+      const targets = agentTargets(cluster.address("a").split(":")[0]!, isSecured ? new Keyring([KEY]) : undefined);
+      for (const [i, target] of targets.entries()) fuzzer.attack(target, new Random(SEED).fork(i));
+      await pause((SECONDS / 10) * 1000);
+      await fuzzer.stop();
+      t.diagnostic([...fuzzer.sent].map(([target, count]) => `${target} ${count}`).join(", "));
+      assert.ok((await cluster.members("a")).some((member) => member.name === "a" && member.status === "alive"));
+      assert.ok(residentMegabytes(cluster.pid("a")) < MEMORY_MB);
+    }));
 }
 
 for (const engine of ENGINES) {
@@ -148,11 +156,6 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
   const services = serviceSessions();
   const ethereum = ethereumSessions();
   const member = new HostileMember(cluster, SEED, { sendsLog: false });
-  const keyring = security && new Keyring([KEY]);
-  const seal = (open: Target["session"], encrypt: (bytes: Uint8Array) => Uint8Array): Target["session"] => {
-    if (keyring === undefined) return open;
-    return (random) => open(random).map((bytes) => (random.chance(1, 10) ? bytes : encrypt(bytes)));
-  };
   return NAMES.flatMap((name): readonly Target[] => {
     const from = cluster.others(name)[0]!;
     const at = (port: number, label: string) =>
@@ -166,15 +169,21 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
       { ...at(3, "zookeeper"), session: oneOf(zookeeperSessions()) },
       { ...at(7, "ethereum"), tls: client, session: oneOf(ethereum) },
       { ...at(9, "dns"), protocol: "udp", session: oneOf(nameQueries()) },
-      { ...at(5, "gossip over TCP"), session: seal(oneOf(gossipStreams()), (plain) => sealed(plain, keyring!)) },
-      {
-        ...at(5, "gossip over UDP"),
-        protocol: "udp",
-        session: seal(oneOf(gossipPackets()), (plain) => keyring!.encrypt(plain)),
-      },
-      security === undefined
-        ? { ...at(6, "serf RPC"), session: oneOf(rpcSessions()) }
-        : { ...at(8, "zookeeper over TLS"), tls: client, session: oneOf(zookeeperSessions()) },
+      ...(security ? [{ ...at(8, "zookeeper over TLS"), tls: client, session: oneOf(zookeeperSessions()) }] : []),
     ];
   });
+}
+
+function agentTargets(host: string, keyring: Keyring | undefined): readonly Target[] {
+  const seal = (open: Target["session"], encrypt: (bytes: Uint8Array) => Uint8Array): Target["session"] => {
+    if (keyring === undefined) return open;
+    return (random) => open(random).map((bytes) => (random.chance(1, 10) ? bytes : encrypt(bytes)));
+  };
+  const streams = seal(oneOf(gossipStreams()), (plain) => sealed(plain, keyring!));
+  const packets = seal(oneOf(gossipPackets()), (plain) => keyring!.encrypt(plain));
+  return [
+    { name: "gossip over TCP", host, port: 7946, protocol: "tcp", session: streams },
+    { name: "gossip over UDP", host, port: 7946, protocol: "udp", session: packets },
+    { name: "RPC", host, port: 7373, protocol: "tcp", session: oneOf(rpcSessions()) },
+  ];
 }

@@ -5,10 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, test } from "node:test";
 
-import { withCluster } from "@quorate/testkit/cluster";
-import { quorate } from "@quorate/testkit/node-process";
 import { type Kind, SerfCluster } from "@quorate/testkit/peers/serf";
-import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 // The tests mostly wait, so they run concurrently.
@@ -165,42 +162,5 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
         await cluster.ended(late);
         await cluster.agree("q2 alive, q3 alive, r1 alive", ["r1", "q2", "q3"]);
       }
-    }));
-
-  test("a serf agent can join the nodes of a cluster, and quorate members shows all", () =>
-    withCluster({}, (nodes) =>
-      SerfCluster.with(async (agents) => {
-        await agents.start("r", "outside", { flags: [`-retry-join=${nodes.host}:7505`] });
-        const gossip = async (): Promise<string> => {
-          const { stdout } = await quorate("members", "--json", `--endpoints=${nodes.http("n1")}`);
-          const { members } = JSON.parse(stdout) as {
-            readonly members: readonly { readonly name: string; readonly gossip: string }[];
-          };
-          return members.map(({ name, gossip: status }) => `${name} ${status}`).join(", ");
-        };
-        const all = "n1 alive, n2 alive, n3 alive, outside alive";
-        await until("all are alive", async () => (await gossip()) === all);
-        await agents.agree(all, ["outside"]);
-        await nodes.process("n3").killed();
-        await until("one has failed", async () => /n3 failed, outside alive/.test(await gossip()));
-        await nodes.process("n2").terminate();
-        await until("one has left", async () => /n2 left, n3 failed/.test(await gossip()));
-        await agents.agree("n1 alive, n2 left, n3 failed, outside alive", ["outside"]);
-      }),
-    ));
-
-  test("a killed node returns at another address", () =>
-    withCluster({}, async (nodes) => {
-      const agentOfN3 = async (): Promise<string | undefined> => {
-        const { stdout } = await run("serf", ["members", `-rpc-addr=${nodes.host}:7506`]);
-        return /^n3 +\S+:(\d+ +\w+)/m.exec(stdout)?.[1]?.replace(/ +/, " ");
-      };
-      await until("n3 is a member", async () => (await agentOfN3()) === "7545 alive");
-      await nodes.process("n3").killed();
-      nodes.launch("n3", { "--serf-port": "7605" });
-      // The deadline must be under 30 s, because after that the others would forget the old address anyway.
-      const deadlineMs = 20_000;
-      const hasReturned = async (): Promise<boolean> => (await agentOfN3()) === "7605 alive";
-      await until("n3 has returned", hasReturned, deadlineMs);
     }));
 });

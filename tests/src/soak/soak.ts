@@ -51,7 +51,6 @@ interface Report {
   readonly differences: readonly string[];
   /** The reason why each failed service has failed, keyed by service. */
   readonly failures: Readonly<Record<string, string>>;
-  readonly gossip: Readonly<Record<string, string>>;
   readonly counters: { readonly residentBytes: number };
 }
 
@@ -237,8 +236,6 @@ class Soak {
     const report = (await this.cluster.ask(this.cluster.http(name))) as Report;
     assert.deepEqual([report.differences, report.failures], [[], {}], `the services of ${name} run`);
     if (!report.healthy) throw new Error(`${name}: ${report.reason}`);
-    const missed = NAMES.find((member) => report.gossip[member] !== "alive");
-    if (missed !== undefined) throw new Error(`${name}: ${missed} is not alive by gossip`);
     return report;
   }
 

@@ -42,8 +42,6 @@ test("one command issues a certificate for each node's name and addresses, and f
     assert.ok(own.checkIssued(authority) && own.verify(authority.publicKey) && !own.ca, name);
     assert.ok(own.checkPrivateKey(createPrivateKey(read(`${name}/key.pem`))), name);
   }
-  assert.deepEqual(read("n1/gossip.key"), read("n2/gossip.key"));
-  assert.ok(!fs.existsSync(path.join(dir, "operator/gossip.key")));
 });
 
 test("only their owner can read keys", { skip: process.platform === "win32" }, async (t) => {
@@ -64,7 +62,6 @@ test("later nodes and clients get certificates from the same authority, and a cl
   }
   const { publicKey } = new X509Certificate(read("n1/ca.pem"));
   for (const name of ["n2", "n3", "ann"]) assert.ok(certificate(name).verify(publicKey), name);
-  assert.deepEqual(read("n2/gossip.key"), read("n1/gossip.key"));
   assert.deepEqual([certificate("n3").subject, certificate("n3").subjectAltName], ["CN=n3", undefined]);
   assert.equal(certificate("ann").subjectAltName, "DNS:operator");
 });

@@ -25,8 +25,7 @@ const HOST_NAME = /^[a-z\d][\w-]*(\.[\w-]+)*$/i;
 
 const NODE_SETTINGS = `Start each node in the directory with its files, and with these flags:
   --cert-file cert.pem --key-file key.pem --trusted-ca-file ca.pem --client-cert-auth
-  --peer-cert-file cert.pem --peer-key-file key.pem --peer-trusted-ca-file ca.pem
-  --gossip-key-file gossip.key`;
+  --peer-cert-file cert.pem --peer-key-file key.pem --peer-trusted-ca-file ca.pem`;
 
 /** Creates an authority, a certificate for each node, and one for an operator. */
 export function create(args: readonly string[], flags: CertsFlags, terminal: Terminal): ExitStatus {

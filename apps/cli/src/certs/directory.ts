@@ -1,13 +1,13 @@
 /**
  * The directory in which `quorate certs` keeps an authority and everything that it has issued:
  *
- *     authority/   ca.pem, ca-key.pem, gossip.key, and in issued/NAME/ a copy of every certificate, for revoking it later
- *     NAME/        ca.pem, cert.pem, key.pem, and for a node gossip.key
+ *     authority/   ca.pem, ca-key.pem, and in issued/NAME/ a copy of every certificate, for revoking it later
+ *     NAME/        ca.pem, cert.pem, key.pem
  *
  * Each holder gets a directory with the same file names, so that all hosts can use the same settings.
  */
 
-import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -19,7 +19,6 @@ import { CliError } from "../errors.ts";
 export const AUTHORITY = "authority";
 const SECRET = 0o600;
 const PUBLIC = 0o644;
-const GOSSIP_KEY_BYTES = 32;
 
 export class CertificateDirectory {
   private readonly root: string;
@@ -52,8 +51,6 @@ export class CertificateDirectory {
     const { certificate, key } = newAuthority();
     const directory = path.join(root, AUTHORITY);
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
-    const gossipKey = randomBytes(GOSSIP_KEY_BYTES).toString("base64");
-    writeNew(path.join(directory, "gossip.key"), `${gossipKey}\n`, SECRET);
     writeNew(path.join(directory, "ca.pem"), certificate.toString(), PUBLIC);
     writeNew(path.join(directory, "ca-key.pem"), pemOf(key), SECRET);
     return new CertificateDirectory(root);
@@ -97,16 +94,12 @@ export class CertificateDirectory {
   }
 
   private addOne(holder: Holder, days: number): X509Certificate {
-    const { name, isServer } = holder;
+    const { name } = holder;
     const key = newKey();
     const certificate = issue(this.authority, holder, key, days);
     fs.mkdirSync(this.pathOf(name), { mode: 0o700 });
     writeNew(this.pathOf(name, "key.pem"), pemOf(key), SECRET);
     writeNew(this.pathOf(name, "ca.pem"), this.authority.certificate.toString(), PUBLIC);
-    if (isServer) {
-      const gossipKey = fs.readFileSync(this.pathOf(AUTHORITY, "gossip.key"), "utf8");
-      writeNew(this.pathOf(name, "gossip.key"), gossipKey, SECRET);
-    }
     this.save(name, certificate);
     return certificate;
   }

@@ -13,8 +13,6 @@ import { isFollowing, type Survey, survey } from "./survey.ts";
 interface Member {
   readonly name: string;
   readonly reachable: boolean;
-  /** State according to gossip: `alive`, `leaving`, `left`, `failed`, or `unknown`. */
-  readonly gossip: string;
   /**
    * Role in each group: `voter`, `learner`, `promotable` (a voter once it has caught up) or
    * `unknown`.
@@ -46,8 +44,7 @@ export function membersOf({ nodes, groups }: Survey): readonly Member[] {
     });
     return (candidates.find(({ node }) => node === leader) ?? candidates[0]!).group;
   });
-  const gossip = gossipOf(nodes);
-  const configured = nodes
+  return nodes
     .filter(({ name }) => listed.has(name))
     .map(({ name, report }) => {
       const { http, peer, services } = listed.get(name)!;
@@ -57,14 +54,11 @@ export function membersOf({ nodes, groups }: Survey): readonly Member[] {
       return {
         name,
         reachable: report !== undefined || isFollowing({ nodes }, name),
-        gossip: gossip[name] ?? "unknown",
         groups: Object.fromEntries(kinds),
         leads: groups.filter(({ leader }) => leader === name).map((group) => group.name),
         addresses: { http, peer, ...services },
       };
     });
-  const removed = nodes.flatMap(({ report }) => report?.removed ?? []);
-  return [...configured, ...agentsOf(gossip, new Set([...listed.keys(), ...removed]))];
 }
 
 function kindIn({ voters, learners, promotable }: GroupReport, name: string): string {
@@ -73,31 +67,12 @@ function kindIn({ voters, learners, promotable }: GroupReport, name: string): st
   return learners.includes(name) ? "learner" : "unknown";
 }
 
-/**
- * Returns the members' gossip states as the first answering node sees them. Any node will do, because they all converge
- * quickly.
- */
-function gossipOf(nodes: Survey["nodes"]): Readonly<Record<string, string>> {
-  return nodes.find(({ report }) => report !== undefined)?.report?.gossip ?? {};
-}
-
-/** Members that are not nodes: `quorate agent` and `serf agent` processes that joined by gossip. */
-function agentsOf(gossip: Readonly<Record<string, string>>, nodes: ReadonlySet<string>): readonly Member[] {
-  return Object.entries(gossip)
-    .filter(([name]) => !nodes.has(name))
-    .map(([name, status]) => {
-      const reachable = status === "alive";
-      return { name, reachable, gossip: status, groups: { gossip: "agent" }, leads: [], addresses: {} };
-    });
-}
-
 export function membersText(list: readonly Member[], paint: Terminal["paint"]): string {
   const purposes = Object.keys(list[0]?.addresses ?? {});
-  const columns = ["NAME", "REACHABLE", "GOSSIP", "KIND", "LEADS", ...purposes.map((each) => each.toUpperCase())];
-  const rows = list.map(({ name, reachable, gossip, groups, leads, addresses }) => [
+  const columns = ["NAME", "REACHABLE", "KIND", "LEADS", ...purposes.map((each) => each.toUpperCase())];
+  const rows = list.map(({ name, reachable, groups, leads, addresses }) => [
     name,
     reachable ? ({ text: "yes", colour: "green" } as const) : ({ text: "no", colour: "red" } as const),
-    gossip,
     [...new Set(Object.values(groups))].join(", "),
     leads.length === 0 ? "-" : { text: leads.join(", "), colour: "cyan" as const },
     ...purposes.map((purpose) => addresses[purpose] ?? ""),

@@ -25,7 +25,6 @@ function answered(name: string, group: Partial<GroupReport>, node: Partial<NodeR
     failures: {},
     uptimeMs: 61_000,
     members: [],
-    gossip: {},
     peers: {},
     stats: {},
     counters: {},

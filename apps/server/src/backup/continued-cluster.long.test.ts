@@ -23,7 +23,7 @@ test("a restored and then recovered node keeps the access flags of the backup, a
   const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
   const origin = { id: "1", created: "", release: "", node: "n1", clusterId: "", clusterToken: "" };
   const groups = [emptyGroup(ETCD, "etcd"), emptyGroup(21, "keyspace-stock")];
-  const [services, accessFlags] = [["etcd", "transactions", "chubby"], ["--chubby-tokens-file"]];
+  const [services, accessFlags] = [["etcd", "transactions", "chubby", "serf"], ["--chubby-tokens-file"]];
   await fs.promises.writeFile(file, writeBackup({ ...origin, services, accessFlags }, groups));
   const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
   const node = { name: "n1", dataDir };

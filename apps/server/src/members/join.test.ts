@@ -18,7 +18,7 @@ import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 const self = { name: "n4", host: "127.0.0.1", port: 7561 };
 
 function listed(name: string, peer: string): MemberReport {
-  return { name, peer, http: "", services: { etcd: "", serf: "" } };
+  return { name, peer, http: "", services: { etcd: "", ethereum: "" } };
 }
 
 function group(name: string): NodeReport["groups"][number] {
@@ -58,7 +58,6 @@ class FakeMember {
     members: [listed("n1", "127.0.0.1:7501")],
     peers: {},
     groups: [],
-    gossip: {},
     stats: {},
     counters: {},
   };
@@ -116,7 +115,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
     clusterToken: "token",
     founders: ["n1"],
     members: [founder, self],
-    services: ["etcd", "serf"],
+    services: ["etcd", "ethereum"],
     kept: { accessFlags: [] },
     consensus: new Map([["etcd", "paxos"]]),
   });
@@ -138,7 +137,7 @@ test("a node gets all services of the cluster, from a member that has started", 
   const started = { ...member.report, accessFlags, groups: names.map(group) };
   member.report = { ...member.report, reason: STARTING };
   const cluster = await member.join("n4", () => (member.report = started)).joining;
-  assert.deepEqual(cluster?.services, ["etcd", "chubby", "documents", "serf"]);
+  assert.deepEqual(cluster?.services, ["etcd", "chubby", "documents", "ethereum"]);
   assert.deepEqual(cluster.kept, { accessFlags });
 });
 
@@ -208,6 +207,6 @@ test("an empty founder takes the settings that it lacks from a member of the clu
     adoptSettings(nodeSettings({ flags }), { clusterId: "c", standing: undefined }, () => members, t.signal);
   await assert.rejects(adopt(), /its cluster has chubby, which its settings lack/);
   const { services } = nodeSettings({ flags });
-  assert.deepEqual(services, ["etcd", "chubby", "serf"]);
+  assert.deepEqual(services, ["etcd", "chubby", "ethereum"]);
   await adopt();
 });

@@ -8,7 +8,6 @@ import { HostError, type Node, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
 import { copiesOf } from "@quorate/storage";
 
-import { servicesNamed } from "../catalogue.ts";
 import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import type { JsonFile } from "../json-file.ts";
 import { PEER } from "../ports.ts";
@@ -39,7 +38,7 @@ export async function findPlace(
 ): Promise<CompleteSettings | undefined> {
   const { name, host, portOf, peerListener, dataDir } = settings;
   const kept = CLUSTER_FILES.flatMap((file) => copiesOf(file.name));
-  const aside = canRejoin(settings) ? await setAsideIfRejected(dataDir, kept) : undefined;
+  const aside = settings.rejoin ? await setAsideIfRejected(dataDir, kept) : undefined;
   if (aside !== undefined) options.onWait(`a new copy of its data; the rejected one is now in ${aside}`);
   if (settings.membership !== "joining") return settings;
   const cluster = await join({
@@ -92,14 +91,6 @@ function requestOf(settings: CompleteSettings): RequestOptions {
 }
 
 /**
- * Whether the node may rejoin its cluster after losing its disk. This needs `--rejoin` and a replicated service,
- * because the replacement of a disk is recorded in a replicated log.
- */
-function canRejoin({ rejoin, services }: CompleteSettings): boolean {
-  return rejoin && servicesNamed(services).some(({ groupId }) => groupId > 0);
-}
-
-/**
  * Turns the errors that a restart cures into temporary ones. With `--rejoin`, a restart moves rejected data aside and
  * rejoins the cluster. It also lets a cluster resume from this node's disk.
  */
@@ -108,7 +99,7 @@ export function withoutLostData(settings: CompleteSettings, error: unknown): unk
   if (cause instanceof ServerError && cause.data.code === "passing") return cause;
   if (!(cause instanceof HostError)) return error;
   if (cause.data.code === "resumes") return new ServerError({ code: "passing", reason: cause.message }, cause);
-  if (cause.data.code !== "directoryRejected" || !canRejoin(settings)) return error;
+  if (cause.data.code !== "directoryRejected" || !settings.rejoin) return error;
   const reason = `the data in ${settings.dataDir} is rejected: ${cause.data.reason}. The next start sets it aside and rejoins the cluster`;
   return new ServerError({ code: "passing", reason }, cause);
 }

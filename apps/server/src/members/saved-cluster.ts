@@ -37,10 +37,10 @@ const schema = v.object({
   clusterToken: v.string(),
   founders: v.array(v.string()),
   members: memberList,
-  // An earlier build may have listed its transaction service, which no longer exists. The other services still start.
+  // An earlier build may have listed transactions or Serf, which nodes no longer run. The other services still start.
   services: v.pipe(
     v.array(v.string()),
-    v.filterItems((name) => name !== "transactions"),
+    v.filterItems((name) => name !== "transactions" && name !== "serf"),
   ),
   consensus: v.pipe(
     v.string(),

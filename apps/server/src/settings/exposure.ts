@@ -8,12 +8,11 @@ import { type Address, isLoopback } from "@quorate/net";
 import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
-import { servicesNamed } from "../catalogue.ts";
 import { type Listeners, sharesPeerPort } from "../listeners.ts";
 import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
-export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allowAnonymous" | "services"> {
+export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allowAnonymous"> {
   readonly cluster: readonly Member[];
   readonly membership: "founder" | "joined" | "joining";
   readonly independence?: string | undefined;
@@ -22,7 +21,6 @@ export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allo
   readonly hostTls?: object | undefined;
   readonly listeners?: Listeners | undefined;
   readonly peerListener?: Address | undefined;
-  readonly ofService: ReadonlyMap<string, object>;
 }
 
 /**
@@ -31,12 +29,11 @@ export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allo
  * @throws ServerError that names the missing flags.
  */
 export function checkExposure(exposure: Exposure, source: string): void {
-  const { host, insecure, services, ofService } = exposure;
+  const { host, insecure } = exposure;
   if (isLoopback(host) || insecure) return;
   const missing = [
     missingForClients(exposure),
     needsPeerTls(exposure) ? "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file" : "",
-    ...servicesNamed(services).map((service) => service.missingForExposure?.(ofService.get(service.name)!) ?? ""),
   ].filter((flags) => flags !== "");
   if (missing.length === 0) return;
   const reason =

@@ -273,7 +273,6 @@ test("all services can be selected at once, and each has its own settings", () =
     maxRequestBytes: 1_572_864,
     autoCompactionRetention: "auto",
   });
-  assert.deepEqual(settings.ofService.get("serf"), { gossipKeyFile: "" });
   assert.match(refusedNode({ quotaBytes: "few" }), /^--quota-bytes is "few", but must be a whole/);
 });
 

@@ -265,7 +265,7 @@ export function helpOf(
   return [flag, isPlain ? `${description} (default: ${usual})` : description];
 }
 
-/** Returns the name of a port's setting: `serf-rpc` → `serfRpcPort`. */
+/** Returns the name of a port's setting: `zookeeper-tls` → `zookeeperTlsPort`. */
 export function portSetting(name: string): string {
   return `${name.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase())}Port`;
 }

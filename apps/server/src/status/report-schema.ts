@@ -122,8 +122,6 @@ const reportSchema = v.object({
     }),
   ),
   groups: v.array(groupSchema),
-  /** Each member's state according to gossip, by member name. */
-  gossip: v.optional(v.record(v.string(), text), {}),
   /** Stats of the services that have no replicated log, by service name. */
   stats: v.optional(v.record(v.string(), v.record(v.string(), count)), {}),
   counters: v.record(v.string(), count),
@@ -222,7 +220,6 @@ export interface NodeReport {
   readonly certificates?: readonly CertificateReport[] | undefined;
   readonly resources?: ResourceReport | undefined;
   readonly groups: readonly GroupReport[];
-  readonly gossip: Readonly<Record<string, string>>;
   readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly counters: Readonly<Record<string, number>>;
 }

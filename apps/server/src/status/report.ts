@@ -174,7 +174,6 @@ export class Reporter {
       certificates: this.certificates.report(),
       resources: this.resources.report(),
       groups: this.groups(),
-      gossip: this.gossip(),
       stats: this.stats(),
       counters: await this.counters(),
     };
@@ -254,12 +253,6 @@ export class Reporter {
     const replicated = new Set(this.node.groups.map(({ name }) => name));
     const others = [...this.services].filter(([name]) => !replicated.has(name));
     return Object.fromEntries(others.map(([name, service]) => [name, service.stats()]));
-  }
-
-  /** The members' states according to gossip. */
-  private gossip(): Readonly<Record<string, string>> {
-    const states = [...this.services.values()].map(({ membership }) => membership?.() ?? {});
-    return Object.assign({}, ...states) as Readonly<Record<string, string>>;
   }
 
   private async counters(): Promise<Readonly<Record<string, number>>> {

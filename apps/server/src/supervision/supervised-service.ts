@@ -59,7 +59,7 @@ export class SupervisedService {
     const { groupId, groupCount = 1 } = options.definition;
     this.options = options;
     this.definition = options.definition;
-    this.ids = Array.from({ length: groupId === 0 ? 0 : groupCount }, (_, at) => groupId + at);
+    this.ids = Array.from({ length: groupCount }, (_, at) => groupId + at);
   }
 
   /** The running service. Undefined before {@link prepare}, and between a failure and the next start. */

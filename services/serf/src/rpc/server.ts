@@ -18,7 +18,7 @@ export class RpcServer {
     this.port = new Port({
       onConnection: (incoming) => {
         const connection = new Connection(incoming, { warnings, onRequest: (request) => session.handle(request) });
-        const session = new Session(connection, incoming.socket, options);
+        const session = new Session(connection, options);
       },
       // Do not limit connections per address any further, because all clients may be on this machine.
       limits: { connections: CLIENTS, connectionsPerAddress: CLIENTS },

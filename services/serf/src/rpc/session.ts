@@ -1,7 +1,6 @@
 /** Executes the commands of one RPC client, and keeps its state: authentication, subscriptions and pending queries. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import type { Socket } from "node:net";
 
 import type { KeyOperation, QueryFilter, Tags } from "@quorate/gossip";
 
@@ -11,7 +10,6 @@ import { AgentError, decodeBase64 } from "../agent/files.ts";
 import type { EventHandlers } from "../agent/handlers.ts";
 import { type LogHub, SERF_LEVELS, type SerfLevel } from "../agent/log-hub.ts";
 import { agentStats } from "../agent/stats.ts";
-import { COMMANDS } from "./commands.ts";
 import type { Connection, Request } from "./connection.ts";
 import { type BodyCommand, type BodyOf, EMPTY_REPLIES, NO_COORDINATE, replies } from "./messages.ts";
 import { memberFilter } from "./member-filter.ts";
@@ -29,8 +27,6 @@ export interface SessionOptions {
   readonly handlers: EventHandlers;
   /** Password of the clients, if they need one. */
   readonly authKey: string | undefined;
-  /** Whether a password grants operator rights. Without this function, every client is an operator. */
-  readonly isOperatorKey?: ((key: string, client: Socket) => boolean) | undefined;
   /** Called after a client has made the agent leave the cluster. */
   readonly onLeft: () => void;
 }
@@ -38,19 +34,15 @@ export interface SessionOptions {
 export class Session {
   private readonly options: SessionOptions;
   private readonly connection: Connection;
-  private readonly socket: Socket;
   private hasHandshake = false;
   private isAuthenticated: boolean;
-  private isOperator: boolean;
   /** Functions that end the subscriptions, by sequence number. */
   private readonly streams = new Map<number, () => void>();
   private monitor: { readonly seq: number; readonly end: () => void } | undefined;
   private readonly pending = new Map<number, PendingQuery>();
   private queries = 0;
 
-  constructor(connection: Connection, socket: Socket, options: SessionOptions) {
-    this.socket = socket;
-    this.isOperator = options.isOperatorKey === undefined;
+  constructor(connection: Connection, options: SessionOptions) {
     this.connection = connection;
     this.options = options;
     this.isAuthenticated = options.authKey === undefined;
@@ -65,12 +57,6 @@ export class Session {
     const { command, seq } = header;
     if (command !== "handshake" && !this.hasHandshake) return this.refuse(seq, "Handshake required");
     if (command !== "handshake" && command !== "auth" && !this.isAuthenticated) {
-      this.connection.reply(seq, "Authentication required");
-      return true;
-    }
-    if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
-    if (COMMANDS.get(command) === "operator" && !this.isOperator) {
-      // Serf's client recognises exactly this error text, and expects no body after it.
       this.connection.reply(seq, "Authentication required");
       return true;
     }
@@ -179,11 +165,9 @@ export class Session {
   }
 
   private authenticate(seq: number, key: string): boolean {
-    const { authKey, isOperatorKey } = this.options;
-    const isOperator = isOperatorKey?.(key, this.socket) === true;
-    if (isOperator) this.isOperator = true;
+    const { authKey } = this.options;
     // As in Serf, an agent without a password accepts an empty one.
-    const right = isOperator || sameSecret(key, authKey ?? "");
+    const right = sameSecret(key, authKey ?? "");
     if (right) this.isAuthenticated = true;
     this.connection.reply(seq, right ? "" : "Invalid authentication token");
     // If an authenticated client sends a wrong password, close the connection, which also ends its subscriptions.
