@@ -131,6 +131,7 @@ const LAYERS = {
     "services/chubby",
     "services/documents",
     "services/etcd",
+    "services/serf",
     "services/transactions",
     "apps/server",
     "runtime/postgres",

@@ -1,5 +1,6 @@
 /**
  * Membership, failure detection and broadcast by gossip: SWIM, Serf on top of it, and Plumtree over HyParView.
+ * `SerfAgent` makes a program a member of a real Serf cluster.
  * @module quorate/gossip
  */
 
@@ -7,6 +8,7 @@ export {
   type BroadcastVocabulary,
   lan,
   type SerfMember,
+  type MemberChange,
   type MemberRecord,
   plainWire,
   Plumtree,
@@ -23,3 +25,11 @@ export {
   type SwimVocabulary,
   wan,
 } from "@quorate/gossip";
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export {
+  SerfAgent,
+  type SerfAgentOptions,
+  type SerfPayload,
+  type SerfQueryOptions,
+  type SerfReply,
+} from "@quorate/serf/library";

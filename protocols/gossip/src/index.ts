@@ -1,3 +1,4 @@
+export { META_BYTES } from "./swim/member.ts";
 export { bareSwimCodec, plumtreeCodecs, serfCodecs, swimCodecs } from "./codecs.ts";
 export type { Coordinate } from "./coordinates/coordinate.ts";
 export type { FailureDetector } from "./detector.ts";

@@ -160,7 +160,7 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
     const from = cluster.others(name)[0]!;
     const at = (port: number, label: string) =>
       ({ name: label, host, port: cluster.base(name) + port, protocol: "tcp" }) as const;
-    return [
+    const targets: Target[] = [
       { ...at(0, "http"), tls: client, session: oneOf(httpSessions()) },
       { ...at(0, "locks"), tls: client, session: oneOf(services) },
       { ...at(0, "documents"), tls: client, session: oneOf(documentSessions()) },
@@ -169,8 +169,9 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
       { ...at(3, "zookeeper"), session: oneOf(zookeeperSessions()) },
       { ...at(7, "ethereum"), tls: client, session: oneOf(ethereum) },
       { ...at(9, "dns"), protocol: "udp", session: oneOf(nameQueries()) },
-      ...(security ? [{ ...at(8, "zookeeper over TLS"), tls: client, session: oneOf(zookeeperSessions()) }] : []),
     ];
+    if (security) targets.push({ ...at(8, "zookeeper over TLS"), tls: client, session: oneOf(zookeeperSessions()) });
+    return targets;
   });
 }
 

@@ -37,6 +37,18 @@ describe("the guide's example works", { concurrency: 2 }, () => {
     await a.prints(/b failed/, COMMAND_MS);
   });
 
+  test("a Serf agent", async (t) => {
+    const start = save(t, exampleOf("Join a Serf cluster from your program", "docs/guides/serf-agent.md"));
+    const a = start("7946");
+    await a.prints(/hello from web-7946/);
+    const b = start("7947");
+    await b.prints(/members: 2/);
+    await a.prints(/web-7947 join[^]*hello from web-7947/);
+    await b.interrupt();
+    assert.equal(await b.ended(), 0);
+    await a.prints(/web-7947 leave/);
+  });
+
   test("membership only", async (t) => {
     const start = save(t, exampleOf("Membership only", PROCESSES));
     const a = start("a");

@@ -1,6 +1,6 @@
 /** Serf's user events: each is delivered once at every member, in no particular order. */
 
-import type { Context, RequestId } from "@quorate/kernel";
+import { type Context, type RequestId, utf8 } from "@quorate/kernel";
 
 import { sameBytes } from "../swim/member.ts";
 import type { Swim } from "../swim/swim.ts";
@@ -42,7 +42,7 @@ export class UserEvents {
     { name, payload, coalesce }: Pick<UserEvent, "name" | "payload" | "coalesce">,
   ): void {
     const { maxBytes } = this;
-    if (name.length + payload.length > maxBytes) {
+    if (utf8(name).length + payload.length > maxBytes) {
       const reason = `an event must have at most ${maxBytes} bytes of name and payload`;
       return ctx.replyEagerly(id, { type: "refused", reason });
     }

@@ -84,7 +84,7 @@ function outsideAddress(wildcard: string): string {
     .map(({ address }) => address);
   const found = all.find(isPrivate) ?? all[0];
   if (found === undefined) {
-    throw new AgentError(`this machine has only loopback ${family} addresses: set one with -advertise`);
+    throw new AgentError(`this machine has only loopback ${family} addresses: say which address to advertise`);
   }
   return found;
 }

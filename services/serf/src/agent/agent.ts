@@ -23,7 +23,7 @@ import { GossipTransport } from "../transport/transport.ts";
 import { layersBytes } from "../wire/packet.ts";
 import { serfWire } from "../wire/wire.ts";
 import { advertised, resolveJoin } from "./addresses.ts";
-import { type AgentConfig, protocolConfig } from "./config.ts";
+import { type AgentConfig, DEFAULT_PORT, protocolConfig } from "./config.ts";
 import type { AgentEvent, PendingQuery } from "./event.ts";
 import { AgentError, writeTags } from "./files.ts";
 import { performKeyRequest } from "./keys.ts";
@@ -148,6 +148,10 @@ export class Agent {
     this.queries.clear();
   }
 
+  get isRunning(): boolean {
+    return this.running !== undefined;
+  }
+
   get counters(): GossipTransport["counters"] {
     return this.transport.counters;
   }
@@ -160,7 +164,7 @@ export class Agent {
   /** Calls `listener` for each event. Returns a function that ends the subscription. */
   subscribe(listener: (event: AgentEvent) => void): () => void {
     this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
+    return () => void this.listeners.delete(listener);
   }
 
   /** All known members, this node included. */
@@ -206,7 +210,7 @@ export class Agent {
    * @throws AgentError if no node replied, or if this agent is leaving.
    */
   async join(places: readonly string[], replay: boolean): Promise<number> {
-    const resolved = await resolveJoin(places, this.config.bind.port);
+    const resolved = await resolveJoin(places, this.config.bind.port || DEFAULT_PORT);
     const failures: JoinFailure[] = [...resolved.failures];
     let contacted = 0;
     if (resolved.addresses.length > 0) {

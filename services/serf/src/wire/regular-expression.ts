@@ -9,10 +9,17 @@ const MAX_INSTRUCTIONS = 1000;
 /** Upper limit on an expression's {@link expandedLength}, which bounds the time to compile it. */
 const MAX_EXPANDED_LENGTH = 20_000;
 
-/** Loads the library at its first use. It is large, every node runs an agent, and few agents ever see a filter. */
+let library: typeof Re2 | undefined;
+
+/** Loads the library at its first use. It is large, an agent runs on every machine, and few agents ever see a filter. */
 export function re2(): typeof Re2 {
   // `require` has no types.
-  return createRequire(import.meta.url)("re2js") as typeof Re2;
+  return (library ??= createRequire(import.meta.url)("re2js") as typeof Re2);
+}
+
+/** Supplies the library inside an application, whose bundler would not notice the `require` in {@link re2}. */
+export function useRe2(imported: typeof Re2): void {
+  library = imported;
 }
 
 /** Whether `text` contains a match of `expression`; undefined if the expression is invalid or too large. */

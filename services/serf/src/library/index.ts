@@ -1,0 +1,2 @@
+export type { SerfAgentOptions, SerfQueryOptions } from "./options.ts";
+export { SerfAgent, type SerfPayload, type SerfReply } from "./serf-agent.ts";

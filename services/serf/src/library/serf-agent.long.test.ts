@@ -1,0 +1,160 @@
+/** The public agent, over real sockets. */
+
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { describe, test, type TestContext } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { until } from "@quorate/testkit/wait";
+
+import type { SerfAgentOptions } from "./options.ts";
+import { SerfAgent } from "./serf-agent.ts";
+
+const [KEY, OTHER_KEY] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64")) as [string, string];
+/** Long enough for any reply. The tests end their queries by `maxReplies`. */
+const collectMs = 60_000;
+
+async function start(t: TestContext, name: string, options: Partial<SerfAgentOptions> = {}) {
+  const problems: string[] = [];
+  const note = (facts: string | { err?: unknown }, text = ""): void => {
+    problems.push(typeof facts === "string" ? facts : `${text} ${String(facts.err)}`);
+  };
+  const logger = { debug() {}, info() {}, warn: note, error: note };
+  const agent = await SerfAgent.start({ name, listen: "127.0.0.1:0", logger, ...options });
+  t.after(() => agent.close({ timeoutMs: 0 }));
+  return Object.assign(agent, { problems });
+}
+
+function listed({ members }: SerfAgent): string {
+  return members
+    .map(({ name, status }) => `${name} ${status}`)
+    .toSorted()
+    .join(", ");
+}
+
+void describe("a SerfAgent", { concurrency: true }, () => {
+  test("reports members that join, change their tags, leave and fail", async (t) => {
+    const a = await start(t, "a");
+    const changes: string[] = [];
+    a.onMember((change, { name, tags }) => changes.push(`${name} ${change} ${tags["role"] ?? "-"}`));
+    const b = await start(t, "b", { seeds: [a.address], tags: { role: "web" } });
+    assert.equal(listed(b), "a alive, b alive");
+    await until("b has joined", () => changes.length === 1);
+    await b.setTags({ role: "db" });
+    await until("b has new tags", () => changes.length === 2);
+    await b.close();
+    const c = await start(t, "c", { seeds: [a.address] });
+    await until("c has joined", () => changes.includes("c join -"));
+    await c.close({ timeoutMs: 0 });
+    await until("c has failed", () => changes.length === 5);
+    assert.deepEqual(changes, ["b join web", "b update db", "b leave db", "c join -", "c failed -"]);
+  });
+
+  test("delivers each event once, also one sent just before close, and none from before the join", async (t) => {
+    const a = await start(t, "a");
+    await a.event("deploy", "old");
+    const b = await start(t, "b", { seeds: [a.address] });
+    const storage = new AsyncLocalStorage<string>();
+    const heard: unknown[] = [];
+    a.onEvent("deploy", () => assert.fail("a faulty listener"));
+    b.onEvent("other", () => heard.push("other"));
+    b.onEvent("deploy", () => heard.push("removed"))();
+    storage.run("request", () => b.onEvent("deploy", ({ text }) => heard.push([text, storage.getStore()])));
+    const payload = Buffer.from("né");
+    await a.event("deploy", payload);
+    payload.fill(0);
+    await a.close();
+    await until("b has the event", () => heard.length > 0);
+    assert.deepEqual(heard, [["né", undefined]]);
+    assert.match(a.problems.join(), /a listener for deploy has thrown .*a faulty listener/);
+  });
+
+  test("collects the replies of the members that match a query", async (t) => {
+    const a = await start(t, "a", { tags: { role: "web.1" } });
+    const seeds = [a.address];
+    const b = await start(t, "b", { seeds, tags: { role: "web-1" } });
+    const c = await start(t, "c", { seeds, tags: { role: "web.10" } });
+    const asked: string[] = [];
+    for (const [name, agent] of Object.entries({ a, b, c })) {
+      agent.onQuery("echo", async ({ text }) => (asked.push(`${text} ${name}`), `${text}!`));
+    }
+    assert.throws(() => a.onQuery("echo", () => ""), /has a handler already/);
+    const ask = async (text: string, maxReplies: number, filter: object = {}) =>
+      (await b.query("echo", text, { collectMs, maxReplies, ...filter })).map((r) => `${r.from} ${r.text}`).toSorted();
+    assert.deepEqual(await ask("tag", 1, { tags: { role: "web.1" } }), ["a tag!"]);
+    assert.deepEqual(await ask("name", 1, { names: ["c"] }), ["c name!"]);
+    assert.deepEqual(await ask("all", 3), ["a all!", "b all!", "c all!"]);
+    assert.deepEqual(asked.toSorted(), ["all a", "all b", "all c", "name c", "tag a"]);
+    assert.deepEqual(await b.query("unknown", "", { collectMs: 10 }), []);
+  });
+
+  test("finishes a reply while it closes, and ends its own queries", async (t) => {
+    const a = await start(t, "a");
+    const b = await start(t, "b", { seeds: [a.address] });
+    let reply: ((text: string) => void) | undefined;
+    a.onQuery("slow", () => new Promise<string>((resolve) => (reply = resolve)));
+    const replies = b.query("slow", "", { collectMs, maxReplies: 1 });
+    const own = assert.rejects(a.query("unknown", "", { collectMs }), { code: "closed", outcome: "unknown" });
+    await until("a is asked", () => reply !== undefined);
+    const closed = a.close({ timeoutMs: collectMs });
+    await own;
+    await until("a has left", () => listed(b) === "a left, b alive");
+    reply!("done");
+    assert.equal((await replies)[0]?.text, "done");
+    await closed;
+    await assert.rejects(a.event("late"), { code: "closed", outcome: "never" });
+    assert.throws(() => a.onMember(() => {}), { code: "closed" });
+  });
+
+  test("starts alone, and joins each seed that comes up later", async (t) => {
+    const seeds = [1, 2, 3].map(() => `${ownAddress()}:7946`);
+    const a = await start(t, "a", { listen: seeds[0], seeds });
+    assert.match(a.problems.join(), /alone until a seed answers/);
+    await start(t, "b", { listen: seeds[1] });
+    await until("a has joined b", () => listed(a) === "a alive, b alive");
+    await start(t, "c", { listen: seeds[2] });
+    await until("a has joined c", () => listed(a) === "a alive, b alive, c alive", 120_000);
+  });
+
+  test("admits only members with its key", async (t) => {
+    const a = await start(t, "a", { secret: [KEY, OTHER_KEY] });
+    const seeds = [a.address];
+    assert.equal(listed(await start(t, "plain", { seeds })), "plain alive");
+    assert.equal(listed(await start(t, "wrong", { seeds, secret: KEY.replace("A", "B") })), "wrong alive");
+    assert.equal(listed(await start(t, "b", { seeds, secret: [OTHER_KEY, KEY] })), "a alive, b alive");
+  });
+
+  test("stops if the cluster has its name at another address", async (t) => {
+    const a = await start(t, "a");
+    await start(t, "b", { seeds: [a.address] });
+    const errors: Error[] = [];
+    const twin = await start(t, "b", { seeds: [a.address], onFatal: (error) => errors.push(error) });
+    await until("the twin has stopped", () => errors.length > 0);
+    assert.match(errors[0]!.message, /already has a member b/);
+    await assert.rejects(twin.event("x"), errors[0]);
+    await twin.close();
+  });
+
+  test("refuses wrong options and arguments, and frees its port after a failed start", async (t) => {
+    const a = await start(t, "a");
+    const listen = `${ownAddress()}:7946`;
+    const failing = (options: object) => SerfAgent.start({ name: "b", listen, ...options });
+    for (const options of [{ port: 1 }, { listen: "7946" }, { seeds: "a" }, { seeds: ["7946"] }, { profile: "x" }]) {
+      await assert.rejects(failing(options), TypeError);
+    }
+    await assert.rejects(failing({ listen: "0.0.0.0:0" }), /pass a secret/);
+    await assert.rejects(failing({ secret: "a password" }), /openssl rand/);
+    await assert.rejects(failing({ tags: { a: "x".repeat(512) } }), RangeError);
+    await assert.rejects(failing({ listen: a.address }), { code: "address" });
+    const cancelling = new AbortController();
+    const cancelled = failing({ signal: cancelling.signal });
+    cancelling.abort();
+    await assert.rejects(cancelled, { code: "cancelled" });
+    await start(t, "b", { listen });
+    await assert.rejects(a.event("é".repeat(200), "x".repeat(200)), RangeError);
+    await assert.rejects(a.query("q", "x".repeat(1024)), RangeError);
+    await assert.rejects(a.setTags({ a: "x".repeat(512) }), RangeError);
+    await assert.rejects(a.event("e", { json: true } as never), TypeError);
+    await assert.rejects(a.query("q", "", { collectMs, timeoutMs: 1 }), { code: "unavailable", outcome: "unknown" });
+  });
+});

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { usedBytes } from "@quorate/testkit/memory";
+import { until } from "@quorate/testkit/wait";
+import { SerfAgent } from "quorate/gossip";
+
+const PERIODS = 100;
+/** Events and queries in a period. After the first twenty periods, the agents' buffers of 512 recent ones are full. */
+const MESSAGES = 30;
+
+test("Serf does not grow", async (t) => {
+  const agents: SerfAgent[] = [];
+  t.after(() => Promise.all(agents.map((agent) => agent.close({ timeoutMs: 0 }))));
+  for (const name of ["a", "b", "c"]) {
+    const seeds = agents.map(({ address }) => address);
+    agents.push(await SerfAgent.start({ name, listen: "127.0.0.1:0", seeds }));
+  }
+  let heard = 0;
+  for (const agent of agents) agent.onQuery("load", () => "1");
+  agents[1]!.onEvent("deploy", () => heard++);
+  const used: number[] = [];
+  for (let period = 0; period < PERIODS; period++) {
+    const messages = Array.from({ length: MESSAGES }, async (_, i) => {
+      await agents[0]!.event("deploy", `${period}-${i}`);
+      await agents[0]!.query("load", `${period}-${i}`, { collectMs: 1500 });
+    });
+    await Promise.all(messages);
+    await until("the events have arrived", () => heard === (period + 1) * MESSAGES);
+    used.push(usedBytes());
+  }
+  // An agent keeps up to 1,024 queries that it has not answered, so the comparison begins after that many.
+  const [early, late] = [Math.max(...used.slice(40, 50)), Math.max(...used.slice(-10))];
+  t.diagnostic(`the memory went from ${early >> 10} KiB to ${late >> 10} KiB`);
+  assert.ok(late < early + (512 << 10));
+});
