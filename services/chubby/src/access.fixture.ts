@@ -26,11 +26,11 @@ export const access: AccessTable = (_t, file) => ({
   flags: { chubbyTokensFile: file("ann a\noperator o\n") },
   open: async ({ http = "", dns = "" }) => {
     const overHttp: Send = async (name, body, headers) => {
-      const response = await post(`${http}/chubby/${name}`, body, headers);
+      const response = await post(`${http}/chubby/v1/${name}`, body, headers);
       return [response.status, (await response.json()) as Answer[1]];
     };
     const overSocket: Send = async (name, body, headers) => {
-      const socket = new WebSocket(`ws://${http}/chubby`, { headers });
+      const socket = new WebSocket(`ws://${http}/chubby/v1`, { headers });
       await once(socket, "open");
       socket.send(JSON.stringify([1, name, body]));
       const [data] = await once(socket, "message").finally(() => socket.terminate());
@@ -42,7 +42,7 @@ export const access: AccessTable = (_t, file) => ({
     await create(overHttp, "/dns/protected", { contents: btoa(SECRET), acl });
     const resolver = new Resolver();
     resolver.setServers([dns]);
-    const paths = (names: string): string => names.replaceAll(/\w+/g, "/chubby/$&");
+    const paths = (names: string): string => names.replaceAll(/\w+/g, "/chubby/v1/$&");
     return [
       {
         port: "http",
@@ -58,11 +58,11 @@ export const access: AccessTable = (_t, file) => ({
       {
         port: "http",
         rules: { anonymous: paths(CALLS.anonymous), user: paths(CALLS.user) },
-        admits: (path, role) => admits(overHttp, path.split("/")[2]!, role),
+        admits: (path, role) => admits(overHttp, path.split("/")[3]!, role),
       },
       {
         port: "http websocket",
-        rules: { anonymous: "/chubby" },
+        rules: { anonymous: "/chubby/v1" },
         admits: (_path, role) => admits(overSocket, "begin", role),
       },
       {

@@ -46,11 +46,11 @@ const ETHEREUM_CALLS: readonly (readonly [method: string, ...params: unknown[]])
 /** Sessions for a node's HTTP port: calls of the lock service (also over WebSocket). */
 export function serviceSessions(): readonly Session[] {
   const posts = Object.entries(LOCK_CALLS).flatMap(([name, body]) =>
-    variations(body).map((each) => [post(`/chubby/${name}`, each)]),
+    variations(body).map((each) => [post(`/chubby/v1/${name}`, each)]),
   );
   const frames = Object.entries(LOCK_CALLS).flatMap(([name, body]) => {
     return variations([1, name, body]).map((each) => {
-      return [upgrade("/chubby"), frame("text", Buffer.from(JSON.stringify(each)))];
+      return [upgrade("/chubby/v1"), frame("text", Buffer.from(JSON.stringify(each)))];
     });
   });
   return [...posts, ...frames];

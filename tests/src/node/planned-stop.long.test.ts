@@ -34,7 +34,7 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
     zookeeper.begin(op, record);
     const calls = Promise.all([
       zookeeper.reply().then(({ code }) => assert.equal(code, 0)),
-      post(`${http}/chubby/begin`, {}),
+      post(`${http}/chubby/v1/begin`, {}),
       post(`${json}/kv/put`, { key: btoa("json") }),
       etcd.put("grpc").value("1").exec(),
     ]);

@@ -48,7 +48,7 @@ test("only their owner can read keys", { skip: process.platform === "win32" }, a
   const { dir, certs, files } = workspace(t);
   await certs("create n1=10.0.0.1");
   const secrets = files().filter((file) => file.includes("key"));
-  assert.equal(secrets.length, 5);
+  assert.equal(secrets.length, 3);
   for (const each of [...secrets, ".", "authority", "n1"]) {
     if (process.platform !== "win32") assert.equal(fs.statSync(path.join(dir, each)).mode & 0o077, 0, each);
   }

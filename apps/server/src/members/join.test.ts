@@ -137,7 +137,7 @@ test("a node gets all services of the cluster, from a member that has started", 
   const started = { ...member.report, accessFlags, groups: names.map(group) };
   member.report = { ...member.report, reason: STARTING };
   const cluster = await member.join("n4", () => (member.report = started)).joining;
-  assert.deepEqual(cluster?.services, ["etcd", "chubby", "documents", "ethereum"]);
+  assert.deepEqual(cluster?.services, ["etcd", "chubby", "ethereum", "documents"]);
   assert.deepEqual(cluster.kept, { accessFlags });
 });
 
@@ -205,7 +205,7 @@ test("an empty founder takes the settings that it lacks from a member of the clu
   }));
   const adopt = () =>
     adoptSettings(nodeSettings({ flags }), { clusterId: "c", standing: undefined }, () => members, t.signal);
-  await assert.rejects(adopt(), /its cluster has chubby, which its settings lack/);
+  await assert.rejects(adopt(), /its cluster has chubby, ethereum, which its settings lack/);
   const { services } = nodeSettings({ flags });
   assert.deepEqual(services, ["etcd", "chubby", "ethereum"]);
   await adopt();

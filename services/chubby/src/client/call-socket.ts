@@ -66,7 +66,7 @@ export class CallSocket {
     // client's.
     const options = { ...common, ...secure } as unknown as ClientOptions;
     const scheme = tls === undefined ? "ws" : "wss";
-    const socket = new ws.WebSocket(`${scheme}://${endpoint}/chubby`, options);
+    const socket = new ws.WebSocket(`${scheme}://${endpoint}/chubby/v1`, options);
     this.socket = socket;
     const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
       this.end(slowLookup ?? new Error(`${endpoint} does not answer within ${CONNECT_MS} ms`));

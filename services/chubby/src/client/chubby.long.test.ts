@@ -66,7 +66,7 @@ test("a write waits no longer for a client that is lost than its lease lasts", a
   const post = async (call: string, body: object): Promise<Record<string, unknown>> => {
     const headers = { "Content-Type": "application/json" };
     const request = { method: "POST", headers, body: JSON.stringify(body) };
-    const response = await fetch(`http://${endpoint}/chubby/${call}`, request);
+    const response = await fetch(`http://${endpoint}/chubby/v1/${call}`, request);
     return (await response.json()) as Record<string, unknown>;
   };
   const file = await client().open("/x", { create: "may" });

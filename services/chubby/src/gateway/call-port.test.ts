@@ -9,7 +9,7 @@ import { type CallHandler, CallPort } from "./call-port.ts";
 import { startCell } from "../cell.fixture.ts";
 
 async function connect(t: TestContext, options: ClientOptions = {}): Promise<WebSocket> {
-  const socket = new WebSocket(`ws://${await startCell(t)}/chubby`, options);
+  const socket = new WebSocket(`ws://${await startCell(t)}/chubby/v1`, options);
   t.after(() => socket.terminate());
   await once(socket, "open");
   return socket;
@@ -54,14 +54,14 @@ test("a message that has arrived in part ends its connection beyond its share of
   const port = new HttpPort(new CallPort(new Map(), 1000).http);
   t.after(() => port.close());
   const address = await port.listen({ host: "127.0.0.1", port: 0 });
-  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby`);
+  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby/v1`);
   await once(socket, "open");
   socket.send(" ".repeat(600), { fin: false });
   await once(socket, "close", { signal: AbortSignal.timeout(10_000) });
 });
 
 test("an invalid frame after the refusal of a web page ends only its connection", async (t) => {
-  const page = new WebSocket(`ws://${await startCell(t)}/chubby`, { origin: "http://127.0.0.1" });
+  const page = new WebSocket(`ws://${await startCell(t)}/chubby/v1`, { origin: "http://127.0.0.1" });
   // Send an invalid frame before the client has read the server's refusal.
   page.once("open", () => page.send("x", { mask: false }));
   await once(page, "close");
@@ -80,7 +80,7 @@ test("long answers are encoded in several turns, and all arrive in order", async
   const port = new HttpPort(new CallPort(new Map([["get", get]])).http);
   t.after(() => port.close());
   const address = await port.listen({ host: "127.0.0.1", port: 0 });
-  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby`);
+  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby/v1`);
   t.after(() => socket.terminate());
   await once(socket, "open");
   for (let number = 0; number < 10; number++) socket.send(JSON.stringify([number, "get", {}]));

@@ -1,8 +1,8 @@
 /**
  * Calls of clients over HTTP and WebSocket.
  *
- * - HTTP: a POST to `/chubby/NAME` with a JSON body, for any language.
- * - WebSocket at `/chubby`: requests `[number, name, body]` and answers `[number, status, body]`, in any order. A client needs
+ * - HTTP: a POST to `/chubby/v1/NAME` with a JSON body, for any language.
+ * - WebSocket at `/chubby/v1`: requests `[number, name, body]` and answers `[number, status, body]`, in any order. A client needs
  *   one connection for all its calls, and a call costs the master a fraction of an HTTP request.
  */
 
@@ -46,7 +46,11 @@ export type CallHandler = (body: unknown, caller: Caller, reply: Reply) => void;
 
 /** Maximum size of a request. It fits the largest file, which has 256 KiB and grows by a third in Base64. */
 const BODY_BYTES = 1 << 19;
-const SOCKET_PATH = "/chubby";
+/**
+ * The path names the version of the calls. Version 1 may gain calls, optional fields and fields of answers. Any other change needs
+ * a new path beside this one, because clients are upgraded later than nodes.
+ */
+const PATH = "/chubby/v1";
 /** Maximum memory for the unanswered calls of one connection. */
 const PENDING_BYTES = 16 << 20;
 /** Estimated memory of one call, in addition to its request's bytes. */
@@ -81,8 +85,8 @@ export class CallPort {
         client.connection.on("message", (data: Buffer) => served.onMessage(data));
       },
     });
-    this.routes = new Map(Array.from(handlers, ([name, handler]) => [`/chubby/${name}`, routeTo(handler)]));
-    this.upgrades = new Map([[SOCKET_PATH, this.sockets.accept]]);
+    this.routes = new Map(Array.from(handlers, ([name, handler]) => [`${PATH}/${name}`, routeTo(handler)]));
+    this.upgrades = new Map([[PATH, this.sockets.accept]]);
   }
 
   /** Options for an HTTP port that serves nothing but these calls. */

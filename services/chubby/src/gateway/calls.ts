@@ -167,6 +167,9 @@ export function responseTo(answer: Answer): HttpResponse {
       return json(503, { error: "the master is overloaded: try again", code: answer.type });
     case "unknown":
       return json(504, { error: "the master has changed: repeat the request", code: answer.type });
+    case "renewed":
+      // All numbers of this API are whole, because clients in typed languages read them as integers.
+      return json(200, { ...answer, leaseMs: Math.floor(answer.leaseMs) });
     case "file":
       return json(200, { ...answer, contents: Buffer.from(answer.contents).toString("base64") });
     default:

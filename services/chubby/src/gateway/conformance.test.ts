@@ -95,7 +95,7 @@ class Client implements GatewayClient {
 
   private options(call: string, agent: http.Agent | undefined): http.RequestOptions {
     const headers = { "Content-Type": "application/json" };
-    return { ...this.address, path: `/chubby/${call}`, method: "POST", headers, agent };
+    return { ...this.address, path: `/chubby/v1/${call}`, method: "POST", headers, agent };
   }
 }
 

@@ -17,7 +17,7 @@ type Response = readonly [number: number, status: number, body: { readonly sessi
 
 /** Opens a connection and begins a session on it. */
 async function connect(t: TestContext, endpoint: string) {
-  const socket = new WebSocket(`ws://${endpoint}/chubby`);
+  const socket = new WebSocket(`ws://${endpoint}/chubby/v1`);
   t.after(() => socket.terminate());
   await once(socket, "open");
   const waiting: ((response: Response) => void)[] = [];

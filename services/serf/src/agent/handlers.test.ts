@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 
 import type { SerfMember } from "@quorate/gossip";
 import { NEEDS_SHELL } from "@quorate/testkit/platform";
+import { storedJson } from "@quorate/testkit/stored-files";
 import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
 
@@ -153,14 +154,11 @@ test("a webhook receives the event as JSON, and its answer to a query is the res
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.after(() => server.close());
   const { port } = server.address() as AddressInfo;
-  const { handlers, answers } = rig(t, `query,user=http://127.0.0.1:${port}/hook`);
+  const { handlers, answers } = rig(t, `query,user,member-failed=http://127.0.0.1:${port}/hook`);
+  handlers.handle({ type: "members", change: "failed", members: [self] });
   handlers.handle(user("deploy", "v1"));
   handlers.handle(query);
   await until("it answered", () => answers.length === 1);
   assert.deepEqual(answers, ["fine"]);
-  const common = { self: "me", tags: self.tags };
-  assert.deepEqual(bodies, [
-    { event: "user", ...common, name: "deploy", ltime: 7, payload: "djE=" },
-    { event: "query", ...common, name: "load", ltime: 8, payload: "bm93" },
-  ]);
+  assert.deepEqual(bodies, await storedJson("webhooks-of-serf-1", () => bodies));
 });

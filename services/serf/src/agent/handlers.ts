@@ -28,6 +28,8 @@ const OUTPUT_BYTES = 8 * 1024;
 const QUEUE = 1024;
 const SLOW_MS = 1000;
 const WEBHOOK_MS = 10_000;
+/** The version of the JSON that a webhook receives. New fields do not change it. */
+const WEBHOOK_VERSION = 1;
 
 /**
  * Parses `handler` or `member-join,user:deploy=handler`. Handlers that begin with
@@ -189,7 +191,13 @@ async function callWebhook(url: string, self: SerfMember, event: AgentEvent): Pr
   const answer = await fetch(url, {
     method: "POST",
     headers: { "content-type": "application/json" },
-    body: JSON.stringify({ event: eventName(event), self: self.name, tags: self.tags, ...details(event) }),
+    body: JSON.stringify({
+      version: WEBHOOK_VERSION,
+      event: eventName(event),
+      self: self.name,
+      tags: self.tags,
+      ...details(event),
+    }),
     signal: AbortSignal.timeout(WEBHOOK_MS),
   });
   if (!answer.ok) throw new Error(`HTTP status ${answer.status}`);

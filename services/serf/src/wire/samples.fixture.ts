@@ -1,6 +1,6 @@
 /** Messages of each type, and random ones. */
 
-import type { MemberRecord, Packet, Part, SerfMessage, SerfState } from "@quorate/gossip";
+import type { MemberRecord, Packet, Part, SerfMessage, SerfState, StreamMessage } from "@quorate/gossip";
 import fc from "fast-check";
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
@@ -77,6 +77,14 @@ export const STATE: SerfState = {
   events: [{ ltime: 4, events: [{ name: "deploy", payload: bytes("v1") }] }],
   queryLTime: 9,
 };
+
+export const STREAM_MESSAGES: readonly StreamMessage[] = [
+  { type: "pushPull", exchange: 1, reply: true, join: true, members: MEMBERS, state: STATE },
+  { type: "pushPull", exchange: 1, reply: true, join: false, members: [], state: undefined },
+  { type: "streamPing", exchange: 1, seq: 5, node: "n2", source: { name: "n1", address: "10.0.0.1:7946" } },
+  { type: "streamAck", exchange: 1, seq: 5 },
+  { type: "streamError", exchange: 1, text: "no" },
+];
 
 /** Generates random packets from the sample parts, with random texts and numbers. */
 export const anyPacket: fc.Arbitrary<Packet> = fc

@@ -6,19 +6,11 @@ import { MalformedInput } from "@quorate/kernel";
 import fc from "fast-check";
 
 import { Keyring } from "./keyring.ts";
-import { MEMBERS, STATE } from "./samples.fixture.ts";
+import { STREAM_MESSAGES } from "./samples.fixture.ts";
 import { encodeStream, StreamDecoder, type Unnumbered } from "./stream.ts";
 
 const ring = new Keyring([new Uint8Array(16).fill(3)]);
 const LAYERS = [undefined, ring].flatMap((keyring) => [false, true].map((compress) => ({ keyring, compress })));
-
-const MESSAGES: readonly StreamMessage[] = [
-  { type: "pushPull", exchange: 1, reply: true, join: true, members: MEMBERS, state: STATE },
-  { type: "pushPull", exchange: 1, reply: true, join: false, members: [], state: undefined },
-  { type: "streamPing", exchange: 1, seq: 5, node: "n2", source: { name: "n1", address: "10.0.0.1:7946" } },
-  { type: "streamAck", exchange: 1, seq: 5 },
-  { type: "streamError", exchange: 1, text: "no" },
-];
 
 function unnumbered(message: StreamMessage): Unnumbered {
   const copy: { exchange?: number } = { ...message };
@@ -30,7 +22,7 @@ function unnumbered(message: StreamMessage): Unnumbered {
 test("each message is decoded to itself, with every combination of layers and in pieces of any size", () => {
   fc.assert(
     fc.property(
-      fc.constantFrom(...MESSAGES),
+      fc.constantFrom(...STREAM_MESSAGES),
       fc.constantFrom(...LAYERS),
       fc.integer({ min: 1, max: 300 }),
       (message, layers, step) => {
@@ -66,8 +58,8 @@ test("the reply of a Go agent is decoded", () => {
 });
 
 test("encrypted and plain messages are rejected by nodes without and with a key, with the reason", () => {
-  const plain = encodeStream(MESSAGES[3]!, { keyring: undefined, compress: false });
-  const encrypted = encodeStream(MESSAGES[3]!, { keyring: ring, compress: false });
+  const plain = encodeStream(STREAM_MESSAGES[3]!, { keyring: undefined, compress: false });
+  const encrypted = encodeStream(STREAM_MESSAGES[3]!, { keyring: ring, compress: false });
   const other = new Keyring([new Uint8Array(16)]);
   assert.throws(() => new StreamDecoder("reply", ring).decode(plain), /remote state is not encrypted/);
   assert.throws(() => new StreamDecoder("reply", undefined).decode(encrypted), /encryption is not configured/);
@@ -105,7 +97,7 @@ test("arbitrary bytes are decoded, incomplete or malformed", () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), attempt));
   fc.assert(
     fc.property(
-      fc.constantFrom(...MESSAGES),
+      fc.constantFrom(...STREAM_MESSAGES),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 }),
       fc.boolean(),
       (message, changes, compress) => {
