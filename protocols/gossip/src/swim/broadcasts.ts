@@ -34,6 +34,8 @@ export class Broadcasts {
   private readonly config: SwimConfig;
   /** This node's offset within the gossip interval, so that nodes do not gossip all at once. */
   private offsetMs = 0;
+  /** When the gossip timer is due, or was last due. */
+  private dueAt = -Infinity;
   private armed = false;
   /** Counts packets modulo {@link TURNS}. At 0, the packet is filled from the queues in reverse order. */
   private turn = 0;
@@ -102,9 +104,11 @@ export class Broadcasts {
   arm(ctx: Ctx): void {
     if (this.armed || this.empty) return;
     const { gossipIntervalMs } = this.config;
-    const sinceMs = (ctx.now - this.offsetMs) % gossipIntervalMs;
+    // A real timer can fire a fraction of a millisecond early (K6). The same interval must not get a second round then.
+    const intervals = Math.floor((Math.max(ctx.now, this.dueAt) - this.offsetMs) / gossipIntervalMs);
+    this.dueAt = this.offsetMs + (intervals + 1) * gossipIntervalMs;
     this.armed = true;
-    ctx.setTimer("gossip", gossipIntervalMs - ((sinceMs + gossipIntervalMs) % gossipIntervalMs));
+    ctx.setTimer("gossip", this.dueAt - ctx.now);
   }
 
   /** Records that the gossip timer has fired, so that `arm` sets it again. */

@@ -30,6 +30,21 @@ test("§3.1 an acknowledged ping ends the probe", () => {
   assert.ok(harness.timers.has("probe"));
 });
 
+test("§3.1 a period has one probe and one round of gossip, also if their timers fire a little early", () => {
+  const harness = swimHarness(["b", "c"]);
+  harness.receive("b", aliveMessage("d"));
+  for (const [timer, periodMs] of [
+    ["gossip", 200],
+    ["probe", 1000],
+  ] as const) {
+    const dueAt = harness.timers.get(timer)!;
+    harness.now = dueAt - 0.5;
+    harness.node.onTimer(harness, timer);
+    for (const { seq } of harness.parts("ping")) harness.receive("b", { type: "ack", seq, coordinate: undefined });
+    assert.equal(harness.timers.get(timer), dueAt + periodMs, timer);
+  }
+});
+
 test("§3.1 without an ack in time, k members send indirect pings", () => {
   const harness = swimHarness(["b", "c", "d", "e", "f"]);
   const { node, seq } = harness.probe();

@@ -52,7 +52,9 @@ export class Probing {
    * probe took several intervals, the probes missed meanwhile are skipped.
    */
   advance(now: number, intervalMs: number): void {
-    while (this.nextAt <= now) this.nextAt += intervalMs;
+    // A real timer can fire a fraction of a millisecond early (K6). The same interval must not get a second probe then.
+    do this.nextAt += intervalMs;
+    while (this.nextAt <= now);
   }
 
   /** The next member to probe; `undefined` if there is no other present member. */
