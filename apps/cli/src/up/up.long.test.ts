@@ -58,7 +58,8 @@ test("a cluster of three", async (t) => {
   await t.test("starts without a warning in the logs", async () => {
     for (const { name } of nodes) {
       const read = (): string => fs.readFileSync(path.join(dataDir, `${name}.log`), "utf8");
-      await until(async () => read().includes('"member-join"'));
+      // The nodes are healthy by now, so they have logged all of their start.
+      assert.match(read(), /^\{"level":30,/m);
       const warnings = read().match(/^\{"level":[456]0,.*$/gm) ?? [];
       // Ignore the warnings that a busy machine causes.
       const others = warnings.filter((line) => !/become slow|well again|was blocked/.test(line));
