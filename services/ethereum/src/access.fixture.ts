@@ -75,6 +75,6 @@ async function routesOf(t: TestContext, port: string, send: Send, anonymous: str
   assert.ok(!(await admits("unknown")));
   const call = mock.calls[0]!;
   mock.restore();
-  const methods = { ...(call.this as Dispatcher)["options"].methods, ...call.arguments[2] };
+  const methods = { ...(call.this as Dispatcher)["options"].methods, ...call.arguments[1]?.methods };
   return { port, routes: Object.keys(methods), rules: { anonymous }, admits };
 }

@@ -9,7 +9,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./development/a
 import type { Genesis } from "./execution/genesis-state.ts";
 import { Rules } from "./execution/rules.ts";
 import { ExecutionClient } from "./execution-client.ts";
-import { MemoryStore } from "./storage/store.ts";
+import { MemoryStore } from "./storage/memory-store.ts";
 
 export const keys: readonly Uint8Array[] = [...keysByAddress(DEVELOPMENT_KEYS).values()];
 export const addresses = [...keysByAddress(DEVELOPMENT_KEYS).keys()].map(createAddressFromString);

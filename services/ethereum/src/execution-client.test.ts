@@ -11,7 +11,7 @@ import { hashOf } from "./execution/transactions.ts";
 import { addresses, extend, genesis, open, proposal, rules, settings, transfer } from "./execution-client.fixture.ts";
 import { ExecutionClient } from "./execution-client.ts";
 import { TransactionPool } from "./pool/pool.ts";
-import { MemoryStore } from "./storage/store.ts";
+import { MemoryStore } from "./storage/memory-store.ts";
 
 /** Executes a block's payload on top of the genesis block. */
 function execute({ chain, executor }: ExecutionClient, payload: Uint8Array, expected?: Proposal) {

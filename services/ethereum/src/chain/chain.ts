@@ -10,6 +10,7 @@ import { invariant, OneAtATime } from "@quorate/kernel";
 
 import type { Hex } from "../execution/transactions.ts";
 import type { BlockStore, Mark } from "../storage/block-store.ts";
+import type { HeightRange, LogPattern } from "../storage/log-index.ts";
 import type { Change } from "../storage/store.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 import { type ExecutedBlock, numberOf, parentOf } from "./executed-block.ts";
@@ -59,7 +60,7 @@ export class Chain {
    * The heights of the blocks that this node has not executed, because it started from a downloaded state. It has no
    * receipts or states for them. Undefined if there are none.
    */
-  skipped: { readonly first: number; readonly last: number } | undefined;
+  skipped: HeightRange | undefined;
 
   private constructor(blocks: BlockStore, nodes: TrieNodes, genesis: ExecutedBlock) {
     this.blocks = blocks;
@@ -78,7 +79,7 @@ export class Chain {
     const chain = new Chain(blocks, nodes, genesis);
     const first = await blocks.hashAt(0);
     if (first === undefined) {
-      const start = [...blocks.adding(genesis), ...blocks.replacing([], [genesis], -1)];
+      const start = [...blocks.adding(genesis), ...blocks.replacing([], [genesis])];
       await nodes.write([...start, blocks.marking("head", genesis.hash)]);
       return chain;
     }
@@ -147,18 +148,18 @@ export class Chain {
   /** Stores the first skipped block, which has now been executed, together with its state from `nodes`. */
   async addSkipped(block: ExecutedBlock, nodes: TrieNodes): Promise<void> {
     const { blocks } = this;
-    const indexes = blocks.replacing([], [block], await blocks.lastWithLogs(numberOf(block) - 1));
+    const indexes = blocks.replacing([], [block]);
     await nodes.write([...blocks.adding(block), ...indexes, blocks.marking("lastExecuted", block.hash)]);
     this.setSkipped(numberOf(block) + 1, this.skipped!.last);
   }
 
   /**
-   * Checks that this node has executed the block at a height.
+   * Checks that this node has executed the block at a height, or all blocks from there up to `to`.
    * @throws SkippedBlock
    */
-  checkExecuted(number: number): void {
-    const { first = 1, last = 0 } = this.skipped ?? {};
-    if (number < first || number > last) return;
+  checkExecuted(from: number, to: number = from): void {
+    const { first = Infinity, last = 0 } = this.skipped ?? {};
+    if (to < first || from > last) return;
     throw new SkippedBlock(
       `this node started from the state of block ${last}, and has not executed blocks ${first} to ${last}. ` +
         "Without --state-history it is executing them now: try again later, or ask another node",
@@ -186,12 +187,12 @@ export class Chain {
   }
 
   /**
-   * Returns the highest canonical block that has logs, among the heights from `first` to `last`.
-   * @throws SkippedBlock
+   * Yields the heights of the canonical blocks whose logs may match a pattern, in ascending order.
+   * @throws SkippedBlock if the range has a block that this node has not executed, because the index lacks its logs.
    */
-  async lastWithLogs(first: number, last: number): Promise<ExecutedBlock | undefined> {
-    const number = await this.blocks.lastWithLogs(last);
-    return number < first ? undefined : this.at(number);
+  withLogs(pattern: LogPattern, range: HeightRange, signal?: AbortSignal): AsyncIterable<number> {
+    this.checkExecuted(range.first, range.last);
+    return this.blocks.withLogs(pattern, range, signal);
   }
 
   async isCanonical(block: ExecutedBlock): Promise<boolean> {
@@ -231,9 +232,8 @@ export class Chain {
       const change = await this.pathTo(head);
       const safe = final === undefined ? this.safe : await this.known(final.safe);
       const finalized = final === undefined ? this.finalized : await this.known(final.finalized);
-      const withLogs = await this.blocks.lastWithLogs(numberOf(head) - change.added.length);
       await this.nodes.write([
-        ...this.blocks.replacing(change.removed, change.added, withLogs),
+        ...this.blocks.replacing(change.removed, change.added),
         this.blocks.marking("head", hash),
         this.blocks.marking("safe", safe.hash),
         this.blocks.marking("finalized", finalized.hash),

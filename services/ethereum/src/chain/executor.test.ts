@@ -11,7 +11,7 @@ import { BlockExecution } from "../execution/block-execution.ts";
 import { itemCount } from "../execution/decoding.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { encodePayload } from "./executor.ts";
 
 const legacy = () => {

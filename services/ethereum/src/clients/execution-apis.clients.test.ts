@@ -80,7 +80,7 @@ test("the public tests for JSON-RPC pass, except for the expected failures", asy
   const methods = rpcMethods({ client, send, version: "quorate", peers: () => 0 }, filters);
   const dispatcher = new Dispatcher({ methods, onBug: () => {} });
   const answer = async (request: string): Promise<Response> => {
-    return JSON.parse((await dispatcher.answer(request, ""))!) as Response;
+    return JSON.parse((await dispatcher.answer(request))!) as Response;
   };
   const files = readdirSync(directory, { recursive: true, encoding: "utf8" });
   const names = files.filter((file) => file.endsWith(".io")).map((file) => file.slice(0, -".io".length));

@@ -28,7 +28,7 @@ import type { ExecutedBlock, Receipt } from "../chain/executed-block.ts";
 import { type Hex, withSender } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import type { BlockStore } from "../storage/block-store.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 
 /** A stub for the KZG library. It suffices because the blocks refer to blobs but contain none. */
@@ -72,7 +72,7 @@ export async function importChain(directory: string): Promise<ExecutionClient> {
     rest = remainder;
     all.push(await execute(vm, data as never, common.copy(), all.at(-1)!));
   }
-  await nodes.write([...all.flatMap((each) => blocks.adding(each)), ...blocks.replacing([], all, -1)]);
+  await nodes.write([...all.flatMap((each) => blocks.adding(each)), ...blocks.replacing([], all)]);
   const head = all.at(-1)!;
   // Calls run under the rules of the head. Ours end with Osaka, and the later forks only change the number of blobs.
   head.block.common.setHardfork("osaka");

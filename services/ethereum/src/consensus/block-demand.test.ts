@@ -6,7 +6,7 @@ import { createFeeMarket1559Tx } from "@ethereumjs/tx";
 
 import { addresses, extend, keys, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { overdueS, paceOf } from "./pace.ts";
 

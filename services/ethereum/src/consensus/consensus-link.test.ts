@@ -6,7 +6,7 @@ import { until, within } from "@quorate/testkit/wait";
 
 import { addresses, genesis, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { checkOrigin, ConsensusLink } from "./consensus-link.ts";
 import { storedBlock } from "./engine-blocks.ts";
 

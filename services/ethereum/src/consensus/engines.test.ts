@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { genesis, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { stakesIn, withStakes } from "../staking/contract.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { createEngine } from "./engines.ts";
 import { paceAt, paceOf } from "./pace.ts";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { addresses, extend, proposal, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { hardhatMethods } from "./hardhat-methods.ts";
 
 async function start(chainId: number = 31_337) {

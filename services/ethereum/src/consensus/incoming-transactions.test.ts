@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/wait";
 import { addresses, keys, open, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { readTransaction } from "../pool/admission.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
 
 test("a node that sends malformed transactions is ignored, and others are not", async () => {

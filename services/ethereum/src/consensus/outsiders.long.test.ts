@@ -17,7 +17,7 @@ import { hashOf } from "../execution/transactions.ts";
 import { NETWORK_GAS } from "../genesis/parameters.ts";
 import { readTransaction } from "../pool/admission.ts";
 import { Rejection } from "../pool/rejection.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { networkChain } from "./network-node.ts";
 import { SlowTransactions } from "./slow-transactions.ts";
 

@@ -5,7 +5,7 @@ import { fakeCrypto, ProofOfStake, stakeGenesis } from "@quorate/blockchain";
 import { Registry } from "prom-client";
 
 import { open } from "../execution-client.fixture.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { Oversight, type OversightOptions } from "./oversight.ts";
 import { Schedule } from "./schedule.ts";
 

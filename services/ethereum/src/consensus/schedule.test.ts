@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { extend, open } from "../execution-client.fixture.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { Schedule } from "./schedule.ts";
 
 test("validators and hardforks may be scheduled only for the blocks that a node does not have yet", async () => {

@@ -13,7 +13,7 @@ import { Stopwatch } from "../execution/stopwatch.ts";
 import { WorldState } from "../execution/world-state.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { TransactionPool } from "../pool/pool.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { CHAIN_MS, keyOf, startNetwork } from "./network.fixture.ts";
 import { SlowTransactions } from "./slow-transactions.ts";
 

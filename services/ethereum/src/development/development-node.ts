@@ -16,7 +16,7 @@ import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
 import { type BlockTiming, DEFAULT_CHAIN_ID, type ExecutionParameters } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { settings } from "../settings.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
 import { ConsoleLog } from "./console-log.ts";
 import { DevelopmentChain } from "./development-chain.ts";

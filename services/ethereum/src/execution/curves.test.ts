@@ -8,7 +8,7 @@ import { bls12_381 } from "@noble/curves/bls12-381.js";
 import { bn254 } from "@noble/curves/bn254.js";
 
 import { rules } from "../execution-client.fixture.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { Machine } from "./machine.ts";
 

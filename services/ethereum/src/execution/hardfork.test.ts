@@ -8,7 +8,7 @@ import { ExecutionClient } from "../execution-client.ts";
 import { addresses, extend, keys, proposal, settings } from "../execution-client.fixture.ts";
 import { callMethods } from "../rpc/call-methods.ts";
 import { configMethod } from "../rpc/config-method.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { hashOf } from "./transactions.ts";
 
 /** Osaka begins with block 2. */

@@ -7,7 +7,7 @@ import type { VM } from "@ethereumjs/vm";
 import { blake2b } from "@noble/hashes/blake2.js";
 import { PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
 
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { Machine, type MachineOptions } from "./machine.ts";
 import { Rules } from "./rules.ts";

@@ -23,7 +23,7 @@ import { createVM, runTx, type VM } from "@ethereumjs/vm";
 import { Random } from "@quorate/kernel";
 
 import { addresses, keys, rules } from "../execution-client.fixture.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { Machine } from "./machine.ts";
 

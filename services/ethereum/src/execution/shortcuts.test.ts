@@ -7,7 +7,7 @@ import { createBlock } from "@ethereumjs/block";
 import { Account, createAddressFromBigInt, hexToBytes, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { estimateGas, measure } from "./estimate.ts";
 import { Machine } from "./machine.ts";

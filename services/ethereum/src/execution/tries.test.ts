@@ -5,7 +5,7 @@ import { MerklePatriciaTrie } from "@ethereumjs/mpt";
 import { RLP } from "@ethereumjs/rlp";
 import { ValueEncoding } from "@ethereumjs/util";
 
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { keccak256 } from "./hashing.ts";
 import { listRoot, valueAt, withEntries } from "./tries.ts";

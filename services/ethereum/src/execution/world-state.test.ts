@@ -6,7 +6,7 @@ import { MerkleStateManager } from "@ethereumjs/statemanager";
 import { Account, bytesToHex, createAddressFromBigInt, KECCAK256_RLP } from "@ethereumjs/util";
 import { Random } from "@quorate/kernel";
 
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { slotKey } from "./system-contracts.ts";
 import { WorldState } from "./world-state.ts";

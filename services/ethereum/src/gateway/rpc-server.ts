@@ -50,6 +50,7 @@ export class RpcServer {
   private readonly pages: AllowedPages;
   private readonly unread = new UnreadResponses();
   private readonly sockets: WebSocketPort;
+  private readonly closings = new WeakMap<IncomingMessage["socket"], AbortSignal>();
   /**
    * One function for each WebSocket client. It closes the connection once the client's running calls have been
    * answered.
@@ -67,7 +68,7 @@ export class RpcServer {
       messageBytes: options.requestBytes ?? REQUEST_BYTES,
       unsent: this.unread.budget,
       backlogBytes: UNSENT_BYTES,
-      onConnection: (socket, request) => this.serve(socket, clientOf(request)),
+      onConnection: (socket, request) => this.serve(socket, clientOf(request), this.closingOf(request)),
     });
     this.port = new HttpPort({
       handler: (request, response) => this.onRequest(request, response),
@@ -130,7 +131,10 @@ export class RpcServer {
       response.setHeader("Connection", "close");
       return end(response, text.status, `${text.error}\n`);
     }
-    const answer = await this.options.dispatcher.answer(text, clientOf(request));
+    const answer = await this.options.dispatcher.answer(text, {
+      address: clientOf(request),
+      signal: this.closingOf(request),
+    });
     if (!this.unread.admits(response, answer?.length ?? 0)) {
       return end(
         response,
@@ -142,7 +146,18 @@ export class RpcServer {
     end(response, 200, answer ?? "");
   }
 
-  private serve(socket: ClientSocket, address: string): void {
+  /** Returns a signal that is aborted when the request's connection closes. All requests on a connection share it, which is cheaper. */
+  private closingOf({ socket }: IncomingMessage): AbortSignal {
+    const known = this.closings.get(socket);
+    if (known !== undefined) return known;
+    const closing = new AbortController();
+    if (socket.destroyed) closing.abort();
+    socket.once("close", () => closing.abort());
+    this.closings.set(socket, closing.signal);
+    return closing.signal;
+  }
+
+  private serve(socket: ClientSocket, address: string, signal: AbortSignal): void {
     const { client, dispatcher } = this.options;
     const { connection } = socket;
     const send = (text: string): void => socket.write(textFrame(text));
@@ -162,7 +177,7 @@ export class RpcServer {
       if (running >= IN_FLIGHT) connection.pause();
       let onAnswered = (): void => {};
       const answered = new Promise<void>((resolve) => (onAnswered = resolve));
-      const response = await dispatcher.answer(request, address, subscriptions.methods(answered));
+      const response = await dispatcher.answer(request, { address, signal, methods: subscriptions.methods(answered) });
       running--;
       if (connection.isPaused) connection.resume();
       if (response !== undefined) send(response);

@@ -7,7 +7,7 @@ import { Account, eoaCode7702SignAuthorization } from "@ethereumjs/util";
 import { addresses, extend, keys, open, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { TransactionPool } from "./pool.ts";
 
 async function poolOf(limit: number, freeGas: boolean = false): Promise<TransactionPool> {

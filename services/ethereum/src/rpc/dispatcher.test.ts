@@ -17,16 +17,16 @@ test("the hash of a transaction is returned after the writes to other nodes, whi
   const onBug = (method: string): never => assert.fail(method);
   const dispatcher = new Dispatcher({ methods: { eth_sendRawTransaction: send }, onBug });
   const call = { jsonrpc: "2.0", id: 1, method: "eth_sendRawTransaction", params: [] };
-  await dispatcher.answer(JSON.stringify(call), "");
+  await dispatcher.answer(JSON.stringify(call));
   assert.deepEqual(events, ["added", "written"]);
   events = [];
-  await dispatcher.answer(JSON.stringify([call, call]), "");
+  await dispatcher.answer(JSON.stringify([call, call]));
   assert.deepEqual(events, ["added", "added", "written", "written"]);
 });
 
 test("a request with too many values is not parsed", async () => {
   const dispatcher = new Dispatcher({ methods: {}, onBug: (method) => assert.fail(method) });
-  const answer = await dispatcher.answer(`[${"0,".repeat(200_000)}`, "");
+  const answer = await dispatcher.answer(`[${"0,".repeat(200_000)}`);
   assert.match(answer!, /-32600.*at most 200000 JSON values/);
 });
 
@@ -40,6 +40,6 @@ test("other events run between the long calls of a batch", async (t) => {
   };
   const dispatcher = new Dispatcher({ methods: { long }, onBug: (method) => assert.fail(method) });
   setImmediate(() => events.push("other"));
-  await dispatcher.answer(JSON.stringify([{ method: "long" }, { method: "long" }]), "");
+  await dispatcher.answer(JSON.stringify([{ method: "long" }, { method: "long" }]));
   assert.deepEqual(events, ["call", "other", "call"]);
 });

@@ -18,6 +18,16 @@ export interface DispatcherOptions {
   readonly onCall?: (method: string, code: number) => void;
 }
 
+/** The client that has sent a request. */
+export interface Caller {
+  /** Its IP address. */
+  readonly address?: string;
+  /** Is aborted when its connection has closed. */
+  readonly signal?: AbortSignal;
+  /** Extra methods that exist only on its connection. */
+  readonly methods?: Methods;
+}
+
 type Id = string | number | null;
 
 interface Call {
@@ -47,12 +57,8 @@ export class Dispatcher {
     this.options = options;
   }
 
-  /**
-   * Answers a request or a batch. Returns undefined if no response is needed.
-   * @param client - The client's IP address.
-   * @param own - Extra methods that exist only on this connection.
-   */
-  async answer(text: string, client: string, own: Methods = NO_CALLS): Promise<string | undefined> {
+  /** Answers a request or a batch. Returns undefined if no response is needed. */
+  async answer(text: string, caller: Caller = {}): Promise<string | undefined> {
     if (hasMoreValues(text, VALUES)) {
       const reason = `a request may contain at most ${VALUES} JSON values: split it`;
       return failure(null, new RpcError(CODES.request, reason));
@@ -63,7 +69,7 @@ export class Dispatcher {
     } catch {
       return failure(null, new RpcError(CODES.parse, "parse error"));
     }
-    const response = await this.answerAll(request, client, own);
+    const response = await this.answerAll(request, caller);
     // Before acknowledging a transaction, wait until this event-loop iteration has sent it to the other nodes.
     // Otherwise a crash could lose a transaction whose hash the client already has.
     const calls: readonly unknown[] = Array.isArray(request) ? request : [request];
@@ -71,8 +77,8 @@ export class Dispatcher {
     return response;
   }
 
-  private async answerAll(request: unknown, client: string, own: Methods): Promise<string | undefined> {
-    if (!Array.isArray(request)) return this.answerOne(request, client, own);
+  private async answerAll(request: unknown, caller: Caller): Promise<string | undefined> {
+    if (!Array.isArray(request)) return this.answerOne(request, caller);
     if (request.length === 0) return failure(null, new RpcError(CODES.request, "empty batch"));
     if (request.length > BATCH) {
       return failure(null, new RpcError(CODES.request, "batch too large"));
@@ -91,7 +97,7 @@ export class Dispatcher {
         if (id !== undefined) responses.push(failure(id, error));
         continue;
       }
-      const response = await this.answerOne(each, client, own);
+      const response = await this.answerOne(each, caller);
       if (response === undefined) continue;
       responses.push(response);
       bytes += response.length;
@@ -99,18 +105,19 @@ export class Dispatcher {
     return responses.length === 0 ? undefined : `[${responses.join(",")}]`;
   }
 
-  private async answerOne(request: unknown, client: string, own: Methods): Promise<string | undefined> {
+  private async answerOne(request: unknown, caller: Caller): Promise<string | undefined> {
     const call = readCall(request);
     if (call === undefined) return failure(null, new RpcError(CODES.request, "invalid request"));
     const { id, method } = call;
     const { methods, onCall } = this.options;
-    const implementation = lookUp(own, method) ?? lookUp(methods, method);
+    const implementation = lookUp(caller.methods ?? NO_CALLS, method) ?? lookUp(methods, method);
     try {
       if (implementation === undefined) throw unknownMethod(method, remedyFor(method));
-      const result = await implementation(positional(call.params), client);
+      const result = await implementation(positional(call.params), caller.address, caller.signal);
       onCall?.(method, 0);
       return id === undefined ? undefined : success(id, result);
     } catch (error) {
+      if (caller.signal?.aborted === true && error === caller.signal.reason) return undefined;
       const known = this.known(method, error);
       onCall?.(implementation === undefined ? "unknown" : method, known.code);
       return id === undefined ? undefined : failure(id, known);

@@ -3,18 +3,16 @@
 import type { Log } from "@ethereumjs/evm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
+import { type LogValue, logValue } from "../storage/log-index.ts";
 import { invalidParams } from "./errors.ts";
 import { formatLog, type RpcLog } from "./format.ts";
 import { bytes, fields, type Fields, quantity } from "./parameters.ts";
 
-/** An address or a topic as a Latin-1 string, one character per byte, so that it can be looked up in a `Set`. */
-type Key = string;
-
 export interface LogFilter {
   /** The contract addresses to match. An empty set matches any address. */
-  readonly addresses: ReadonlySet<Key>;
+  readonly addresses: ReadonlySet<LogValue>;
   /** The topics to match at each position. An empty set matches any topic at its position. */
-  readonly topics: readonly ReadonlySet<Key>[];
+  readonly topics: readonly ReadonlySet<LogValue>[];
 }
 
 /** The number of a block, or a tag that is resolved for each search. */
@@ -27,7 +25,7 @@ export interface LogRange {
 }
 
 /** The address of a log, then its topics. */
-type LogKeys = readonly Key[];
+type LogKeys = readonly LogValue[];
 
 const ALTERNATIVES = 1000;
 const POSITIONS = 4;
@@ -86,12 +84,12 @@ export function readLogFilter(given: Fields): LogFilter {
 }
 
 /** Parses one value, a list of values, or null. Null matches anything, and gives an empty set. */
-function alternatives(value: unknown, name: string, length: number): ReadonlySet<Key> {
+function alternatives(value: unknown, name: string, length: number): ReadonlySet<LogValue> {
   if (value === null) return new Set();
   const all: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (all.length > ALTERNATIVES) throw invalidParams(`exceeds max ${name}es: ${ALTERNATIVES}`);
   // A null inside the list also matches anything.
-  return new Set(all.includes(null) ? [] : all.map((each) => keyOf(bytes(each, name, length))));
+  return new Set(all.includes(null) ? [] : all.map((each) => logValue(bytes(each, name, length))));
 }
 
 /**
@@ -115,14 +113,10 @@ function keysOf(executed: ExecutedBlock): readonly LogKeys[] {
   let keys = keysOfBlocks.get(executed);
   if (keys === undefined) {
     const logs: readonly Log[] = executed.receipts.flatMap((receipt) => receipt.logs);
-    keys = logs.map(([address, topics]) => [address, ...topics].map(keyOf));
+    keys = logs.map(([address, topics]) => [address, ...topics].map(logValue));
     keysOfBlocks.set(executed, keys);
   }
   return keys;
-}
-
-function keyOf(value: Uint8Array): Key {
-  return Buffer.from(value.buffer, value.byteOffset, value.length).toString("latin1");
 }
 
 function matches(keys: LogKeys, { addresses, topics }: LogFilter): boolean {
@@ -130,6 +124,6 @@ function matches(keys: LogKeys, { addresses, topics }: LogFilter): boolean {
   return topics.every((alternatives, i) => admits(alternatives, keys[i + 1]!));
 }
 
-function admits(alternatives: ReadonlySet<Key>, key: Key): boolean {
+function admits(alternatives: ReadonlySet<LogValue>, key: LogValue): boolean {
   return alternatives.size === 0 || alternatives.has(key);
 }

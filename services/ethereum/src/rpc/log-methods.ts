@@ -1,29 +1,28 @@
 /** The RPC methods that search logs and manage filters. */
 
-import { setImmediate as otherEvents } from "node:timers/promises";
-
 import type { Chain } from "../chain/chain.ts";
 import { numberOf } from "../chain/executed-block.ts";
-import type { ExecutionClient } from "../execution-client.ts";
+import type { HeightRange } from "../storage/log-index.ts";
 import { findBlock } from "./block-parameter.ts";
 import { invalidParams, refused } from "./errors.ts";
 import type { Filters } from "./filters.ts";
 import type { RpcLog } from "./format.ts";
-import { type Height, type LogRange, logsOf, readLiveRange, readLogRange } from "./log-filter.ts";
+import { type Height, type LogFilter, type LogRange, logsOf, readLiveRange, readLogRange } from "./log-filter.ts";
 import type { Methods, RpcNode } from "./method.ts";
 import { fields, flag, optional, required } from "./parameters.ts";
 
-/** Maximum number of logs in one response. More could exhaust memory. */
+/**
+ * Maximum number of logs in one response, because more could exhaust memory. A search of a single block is exempt, as its client
+ * could not ask for less.
+ */
 const LOGS = 50_000;
-/** How many blocks are searched before yielding to the event loop. */
-const BLOCKS_AT_ONCE = 100;
 
 export function logMethods({ client }: RpcNode, filters: Filters): Methods {
   return {
-    eth_getLogs: async (params) => {
+    eth_getLogs: async (params, _address, signal) => {
       const given = fields(required(params, 0), "filter");
       const range = readLogRange(given);
-      if (given["blockHash"] === undefined) return search(client, range);
+      if (given["blockHash"] === undefined) return search(client.chain, range, signal);
       if (given["fromBlock"] !== undefined || given["toBlock"] !== undefined) {
         throw invalidParams("cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other");
       }
@@ -40,38 +39,55 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
       return filters.add({ type: "transactions", isFull }, address);
     },
     eth_getFilterChanges: (params) => filters.take(params[0]),
-    eth_getFilterLogs: (params) => {
+    eth_getFilterLogs: (params, _address, signal) => {
       const kind = filters.kindOf(params[0]);
       if (kind.type !== "logs") throw refused("filter not found");
-      return search(client, kind);
+      return search(client.chain, kind, signal);
     },
     eth_uninstallFilter: (params) => filters.remove(params[0]),
   };
 }
 
-async function search({ chain }: ExecutionClient, { filter, from, to }: LogRange): Promise<readonly RpcLog[]> {
-  const first = heightOf(chain, from);
-  const last = heightOf(chain, to);
+/**
+ * Returns the matching logs of a range of blocks. They all belong to one branch: if a reorganisation replaces some of those
+ * blocks during the search, it begins again.
+ */
+async function search(chain: Chain, range: LogRange, signal: AbortSignal | undefined): Promise<readonly RpcLog[]> {
+  const [first, last] = [heightOf(chain, range.from), heightOf(chain, range.to)];
   if (first > last) throw invalidParams("invalid block range params");
   // Refuse a range that extends beyond our head block. The client may have got that block number from a node that is
   // further ahead. Our answer would then silently lack the logs of the newest blocks.
-  if (last > numberOf(chain.head)) {
-    throw invalidParams("block range extends beyond current head block");
+  if (last > numberOf(chain.head)) throw invalidParams("block range extends beyond current head block");
+  let replacedFrom = Infinity;
+  const release = chain.onHead(({ removed }) => {
+    for (const block of removed) replacedFrom = Math.min(replacedFrom, numberOf(block));
+  });
+  try {
+    const found = await logsIn(chain, range.filter, { first, last }, signal);
+    // A change of the head is in the store before its listeners hear of it.
+    await chain.settled();
+    if (replacedFrom > last) return found;
+  } finally {
+    release();
   }
-  const found: (readonly RpcLog[])[] = [];
-  let count = 0;
-  let block = await chain.lastWithLogs(first, last);
-  for (let read = 1; block !== undefined; read++) {
-    if (read % BLOCKS_AT_ONCE === 0) await otherEvents();
-    const logs = logsOf(block, filter);
-    found.push(logs);
-    count += logs.length;
-    if (count > LOGS) {
+  return search(chain, range, signal);
+}
+
+async function logsIn(
+  chain: Chain,
+  filter: LogFilter,
+  range: HeightRange,
+  signal: AbortSignal | undefined,
+): Promise<readonly RpcLog[]> {
+  const found: RpcLog[] = [];
+  for await (const height of chain.withLogs([filter.addresses, ...filter.topics], range, signal)) {
+    const block = await chain.at(height);
+    // The block is missing only after a reorganisation, which the caller notices.
+    for (const log of block === undefined ? [] : logsOf(block, filter)) found.push(log);
+    if (found.length > LOGS && range.first < range.last)
       throw refused(`query returned more than ${LOGS} results: ask for fewer blocks`);
-    }
-    block = await chain.lastWithLogs(first, numberOf(block) - 1);
   }
-  return found.toReversed().flat();
+  return found;
 }
 
 function heightOf(chain: Chain, height: Height): number {

@@ -8,7 +8,7 @@ import { addresses, extend, genesis, keys, proposal, settings } from "../executi
 import { ExecutionClient } from "../execution-client.ts";
 import { Filters } from "../rpc/filters.ts";
 import { rpcMethods } from "../rpc/methods.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { powersIn, stakeIn, stakesIn, withStakes } from "./contract.ts";
 import { OwnStake } from "./own-stake.ts";
 

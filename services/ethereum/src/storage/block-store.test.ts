@@ -6,7 +6,7 @@ import { createTx } from "@ethereumjs/tx";
 import { addresses, extend, keys, open, rules } from "../execution-client.fixture.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { BlockStore } from "./block-store.ts";
-import { MemoryStore } from "./store.ts";
+import { MemoryStore } from "./memory-store.ts";
 
 test("few large blocks stay in memory", async () => {
   const client = await open();

@@ -1,4 +1,4 @@
-/** Stores executed blocks, and indexes the canonical chain by block number and by transaction hash. */
+/** Stores executed blocks, and indexes the canonical chain by block number, by transaction hash and by its logs. */
 
 import { budgetBytes } from "@quorate/net";
 import { LRUCache } from "lru-cache";
@@ -6,6 +6,7 @@ import { LRUCache } from "lru-cache";
 import { decodeExecuted, encodeExecuted, type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import type { Rules } from "../execution/rules.ts";
 import { hashOf, type Hex } from "../execution/transactions.ts";
+import { type HeightRange, heightsWith, logKeys, type LogPattern, sortable } from "./log-index.ts";
 import { type Change, readFrom, type Store } from "./store.ts";
 
 const CACHE_BYTES = budgetBytes(32 << 20);
@@ -17,6 +18,8 @@ const BLOCK_BYTES = 8192;
 const TRANSACTION_BYTES = 2500;
 /** The length of a hash as text: `0x` and 64 hex digits. */
 const HASH_LENGTH = 66;
+const BLOCKS_AT_ONCE = 100;
+const NOTHING = new Uint8Array(0);
 /**
  * The name of a stored pointer to a block. The consensus protocol sets `head`, `safe` and `finalized`. `oldestState`
  * points to the oldest block whose state has not been pruned. On a node that started from a downloaded state, the
@@ -52,16 +55,12 @@ export class BlockStore {
 
   /** The hash of the canonical block at a height. */
   async hashAt(number: number): Promise<Hex | undefined> {
-    const entry = textOf(await readFrom(this.store, numberKey(number)));
-    // `replacing` writes each entry as the block's hash, followed by the height of the last block with logs.
-    return entry?.slice(0, HASH_LENGTH) as Hex | undefined;
+    return textOf(await readFrom(this.store, numberKey(number)));
   }
 
-  /** Returns the height of the last canonical block with logs, at or below `number`. It is -1 if there is none. */
-  async lastWithLogs(number: number): Promise<number> {
-    const entry = textOf(await readFrom(this.store, numberKey(number)));
-    if (entry === undefined) return -1;
-    return Number(entry.slice(HASH_LENGTH));
+  /** Yields the heights of the canonical blocks whose logs may match a pattern. See {@link heightsWith}. */
+  withLogs(pattern: LogPattern, range: HeightRange, signal?: AbortSignal): AsyncIterable<number> {
+    return heightsWith(this.store, pattern, range, signal);
   }
 
   /** Returns the hash of the canonical block that contains a transaction. */
@@ -85,35 +84,45 @@ export class BlockStore {
     return [`m${mark}`, bytesOf(hash)];
   }
 
-  /** Returns the change that indexes a canonical block which was not executed. It counts as a block that may have logs. */
+  /** Returns the change that indexes a canonical block which was not executed. */
   skipping(number: number, hash: Hex): Change {
-    return [numberKey(number), bytesOf(`${hash}${number}`)];
+    return [numberKey(number), bytesOf(hash)];
   }
 
-  /**
-   * Returns the store changes that update the indexes when `added` replaces `removed` in the canonical chain.
-   * @param withLogs - The height of the last block with logs before `added`, or -1.
-   */
-  replacing(removed: readonly ExecutedBlock[], added: readonly ExecutedBlock[], withLogs: number): readonly Change[] {
-    const changes = new Map<string, Uint8Array | undefined>();
-    let last = withLogs;
-    for (const each of removed) {
-      changes.set(numberKey(numberOf(each)), undefined);
-      for (const tx of each.block.transactions) changes.set(`t${hashOf(tx)}`, undefined);
+  /** Returns the store changes that update the indexes when `added` replaces `removed` in the canonical chain. */
+  replacing(removed: readonly ExecutedBlock[], added: readonly ExecutedBlock[]): readonly Change[] {
+    // The deletions come first, because the last change of a key counts, and both branches may have the same key.
+    return [...removed.flatMap(indexEntries).map(([key]): Change => [key, undefined]), ...added.flatMap(indexEntries)];
+  }
+
+  /** Builds the index of logs in a store of version 1. There, each height's hash was followed by a pointer, which is dropped. */
+  async indexLogs(): Promise<void> {
+    for (let first = 0; ; first += BLOCKS_AT_ONCE) {
+      const changes: Change[] = [];
+      for (let number = first; number < first + BLOCKS_AT_ONCE; number++) {
+        const hash = (await this.hashAt(number))?.slice(0, HASH_LENGTH) as Hex | undefined;
+        if (hash === undefined) return this.store.write(changes);
+        const block = await this.get(hash);
+        changes.push([numberKey(number), bytesOf(hash)]);
+        for (const key of block === undefined ? [] : logKeys(block)) changes.push([key, NOTHING]);
+      }
+      await this.store.write(changes);
     }
-    for (const each of added) {
-      const hash = bytesOf(each.hash);
-      const number = numberOf(each);
-      if (each.receipts.some(({ logs }) => logs.length > 0)) last = number;
-      changes.set(numberKey(number), bytesOf(`${each.hash}${last}`));
-      for (const tx of each.block.transactions) changes.set(`t${hashOf(tx)}`, hash);
-    }
-    return [...changes];
   }
 }
 
+/** Returns the entries that the indexes have for a canonical block. */
+function indexEntries(block: ExecutedBlock): readonly Change[] {
+  const hash = bytesOf(block.hash);
+  return [
+    [numberKey(numberOf(block)), hash],
+    ...block.block.transactions.map((tx): Change => [`t${hashOf(tx)}`, hash]),
+    ...logKeys(block).map((key): Change => [key, NOTHING]),
+  ];
+}
+
 function numberKey(number: number): string {
-  return `n${number.toString(16).padStart(12, "0")}`;
+  return `n${sortable(number)}`;
 }
 
 function bytesOf(hash: Hex): Uint8Array {

@@ -7,7 +7,8 @@ import { test, type TestContext } from "node:test";
 import { HostError } from "@quorate/host";
 
 import { LevelStore } from "./level-store.ts";
-import { MemoryStore, type Store } from "./store.ts";
+import { MemoryStore } from "./memory-store.ts";
+import type { Store } from "./store.ts";
 
 test("the error of a directory that is in use has its path and the cause", async (t) => {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-store-"));
@@ -57,8 +58,25 @@ for (const [where, open] of [
   test(`${where}, keys are read in their order, some at a time`, async (t) => {
     const store = await open(t);
     await store.write(["b", "s3", "s1", "s2", "t"].map((key) => [key, new Uint8Array(1)]));
-    assert.deepEqual(await store.keysAfter("s", 2), ["s1", "s2"]);
-    assert.deepEqual(await store.keysAfter("s2", 2), ["s3", "t"]);
+    assert.deepEqual(await store.keys({ gte: "s", lt: "u", limit: 2 }), ["s1", "s2"]);
+    assert.deepEqual(await store.keys({ gte: "s2", lt: "t", limit: 3 }), ["s2", "s3"]);
+  });
+
+  test(`${where}, thousands of keys stay in order while most are deleted and added again`, async (t) => {
+    const store = await open(t);
+    const all = Array.from({ length: 3000 }, (_, i) => `k${(i * 7919) % 3000}`);
+    const isKept = (key: string) => key < "k12" || key > "k8";
+    const check = async (keys: readonly string[]) => {
+      for (const gte of ["", "k1199", "k2", "k95", "l"]) {
+        const expected = keys.filter((key) => key >= gte && key < "k99").toSorted();
+        assert.deepEqual(await store.keys({ gte, lt: "k99", limit: 1000 }), expected.slice(0, 1000));
+      }
+    };
+    for (const kept of [all, all.filter(isKept), [], all]) {
+      const present = new Set(kept);
+      await store.write(all.map((key) => [key, present.has(key) ? new Uint8Array(1) : undefined]));
+      await check(kept);
+    }
   });
 
   test(`${where}, the last change of a key in a write counts, and an empty value is no deletion`, async (t) => {
@@ -70,6 +88,6 @@ for (const [where, open] of [
       ["b", new Uint8Array(0)],
     ]);
     assert.deepEqual([await store.get("a"), (await store.get("b"))?.length], [undefined, 0]);
-    assert.deepEqual(await store.keysAfter("", 9), ["b"]);
+    assert.deepEqual(await store.keys({ gte: "", lt: "z", limit: 9 }), ["b"]);
   });
 }

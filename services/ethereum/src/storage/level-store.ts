@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { HostError } from "@quorate/host";
 import { ClassicLevel } from "classic-level";
 
-import type { Change, Store } from "./store.ts";
+import type { Change, KeyRange, Store } from "./store.ts";
 
 /** Reads all entries of a store in batches, as they were when this object was created. */
 export interface Entries {
@@ -55,8 +55,8 @@ export class LevelStore implements Store {
     return this.database.get(key);
   }
 
-  keysAfter(key: string, count: number): Promise<readonly string[]> {
-    return this.database.keys({ gt: key, limit: count }).all();
+  keys(range: KeyRange): Promise<readonly string[]> {
+    return this.database.keys(range).all();
   }
 
   /** Writes the changes atomically. They are synced to disk when the promise resolves. */

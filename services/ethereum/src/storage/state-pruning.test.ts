@@ -14,7 +14,7 @@ import { addresses, extend, keys, rules, settings, transfer } from "../execution
 import { ExecutionClient } from "../execution-client.ts";
 import { LevelStore } from "./level-store.ts";
 import { pruneStates } from "./state-pruning.ts";
-import { MemoryStore } from "./store.ts";
+import { MemoryStore } from "./memory-store.ts";
 import { nodeKeys, TrieNodes } from "./trie-nodes.ts";
 
 /** A contract that stores the block's number in slot 0, and toggles one of seven other slots between 0 and 1. */

@@ -3,10 +3,17 @@
 /** The new value of a key; undefined deletes it. */
 export type Change = readonly [key: string, value: Uint8Array | undefined];
 
+/** At most `limit` keys, from `gte` on and before `lt`. The names are those of LevelDB's options. */
+export interface KeyRange {
+  readonly gte: string;
+  readonly lt: string;
+  readonly limit: number;
+}
+
 export interface Store {
   get(key: string): Promise<Uint8Array | undefined>;
-  /** Returns up to `count` keys that follow `key`, in ascending order. */
-  keysAfter(key: string, count: number): Promise<readonly string[]>;
+  /** Returns the first keys of a range, in ascending order. */
+  keys(range: KeyRange): Promise<readonly string[]>;
   /** Applies the changes atomically, even if the process is killed. */
   write(changes: readonly Change[]): Promise<void>;
   /** Frees the space of the deleted keys that begin with `prefix`. Absent if a deletion frees it at once. */
@@ -31,31 +38,5 @@ export async function readFrom(store: Store, key: string): Promise<Uint8Array | 
     return await store.get(key);
   } catch (cause) {
     throw new ReadFailure("the data of the chain cannot be read", { cause });
-  }
-}
-
-/** An in-memory store, for chains that need not outlive the process. */
-export class MemoryStore implements Store {
-  private readonly values = new Map<string, Uint8Array>();
-
-  get(key: string): Promise<Uint8Array | undefined> {
-    return Promise.resolve(this.values.get(key));
-  }
-
-  keysAfter(key: string, count: number): Promise<readonly string[]> {
-    const later = [...this.values.keys()].filter((each) => each > key);
-    return Promise.resolve(later.toSorted().slice(0, count));
-  }
-
-  write(changes: readonly Change[]): Promise<void> {
-    for (const [key, value] of changes) {
-      if (value === undefined) this.values.delete(key);
-      else this.values.set(key, value);
-    }
-    return Promise.resolve();
-  }
-
-  close(): Promise<void> {
-    return Promise.resolve();
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { MemoryStore } from "./store.ts";
+import { MemoryStore } from "./memory-store.ts";
 import { TrieNodes } from "./trie-nodes.ts";
 
 const MANY = 100;

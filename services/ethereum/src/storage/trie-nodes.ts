@@ -135,7 +135,7 @@ export class TrieNodes implements DB<string> {
   temporary(): TrieNodes {
     return new TrieNodes({
       get: (key) => this.get(key.slice(PREFIX.length)),
-      keysAfter: () => Promise.resolve([]),
+      keys: () => Promise.resolve([]),
       write: () => Promise.resolve(),
       close: () => Promise.resolve(),
     });
@@ -155,12 +155,9 @@ const PREFIX = "s";
 
 /** Yields the keys of all stored nodes, in batches of up to `count`. */
 export async function* nodeKeys(store: Store, count: number): AsyncGenerator<readonly string[], void> {
-  let keys = await store.keysAfter(PREFIX, count);
-  while (keys.length > 0) {
-    const own = keys.filter((key) => key.startsWith(PREFIX));
-    yield own.map((key) => key.slice(PREFIX.length));
-    if (own.length < keys.length) return;
-    keys = await store.keysAfter(own.at(-1)!, count);
+  const from = (gte: string) => store.keys({ gte, lt: `${PREFIX}\uFFFF`, limit: count });
+  for (let keys = await from(PREFIX); keys.length > 0; keys = await from(`${keys.at(-1)}\0`)) {
+    yield keys.map((key) => key.slice(PREFIX.length));
   }
 }
 

@@ -5,7 +5,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { checkpointing } from "../consensus/engine-blocks.ts";
 import { createEngine } from "../consensus/engines.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { backupPieces, restartFault, restore } from "./backup.ts";
 import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
 

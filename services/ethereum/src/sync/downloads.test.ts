@@ -5,7 +5,7 @@ import { decode, encode, MalformedInput } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
 import { open } from "../execution-client.fixture.ts";
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { ANSWER_ITEMS, downloadCodec, type DownloadMessage, Downloads } from "./downloads.ts";
 
 test("a request or an answer with too many items, or with a long key, is not decoded", () => {

@@ -16,6 +16,7 @@ import type { EngineKind } from "../consensus/engines.ts";
 import { crypto, signerOf } from "../consensus/identity.ts";
 import { addresses, keys, rules, transfer } from "../execution-client.fixture.ts";
 import { LevelStore } from "../storage/level-store.ts";
+import { logValue } from "../storage/log-index.ts";
 import { backupPieces, chainDirectory, restore } from "./backup.ts";
 import { ANSWER_ITEMS, type DownloadMessage } from "./downloads.ts";
 import { DEPTH, keyOf, SteppedNode, type SteppedOptions } from "./stepped-node.fixture.ts";
@@ -53,8 +54,11 @@ async function factsAt({ client }: SteppedNode, height: number, contract: Addres
   const state = client.stateAfter(block);
   const slot = await state.storage(contract, setLengthLeft(Uint8Array.of(height), 32));
   const { balance } = await state.account(addresses[2]!);
-  const withLogs = (await client.chain.lastWithLogs(height, height))?.hash;
-  return [[encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)), balance, withLogs];
+  const withLogs: number[] = [];
+  const pattern = [new Set([logValue(contract.bytes)])];
+  for await (const each of client.chain.withLogs(pattern, { first: height, last: height })) withLogs.push(each);
+  assert.deepEqual(withLogs, block.receipts[0]?.logs.length ? [height] : []);
+  return [[encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)), balance];
 }
 
 async function assertSame(a: SteppedNode, b: SteppedNode, from: number, contract: Address) {
@@ -74,7 +78,7 @@ for (const kind of KINDS) {
     await assertSame(node, source, START + 1, contract);
     const { chain } = node.client;
     await assert.rejects(chain.at(START), SkippedBlock);
-    await assert.rejects(chain.lastWithLogs(0, START), /has not executed blocks 1 to 7/);
+    assert.throws(() => chain.withLogs([], { first: 0, last: BLOCKS }), /has not executed blocks 1 to 7/);
     // It has kept the skipped blocks, so the next new node can download from it.
     assert.deepEqual(await storedBlock(node.store, 1), await storedBlock(source.store, 1));
   });

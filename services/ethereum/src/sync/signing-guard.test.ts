@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { MemoryStore } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
 import { SigningGuard } from "./signing-guard.ts";
 
 /** The time at which the new disk starts, in Unix seconds. */

@@ -20,7 +20,8 @@ import { addressOf, derivedKey, signerOf } from "../consensus/identity.ts";
 import { genesis, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import type { TrustedBlock } from "../settings.ts";
-import { MemoryStore, type Store } from "../storage/store.ts";
+import { MemoryStore } from "../storage/memory-store.ts";
+import type { Store } from "../storage/store.ts";
 import type { DownloadMessage } from "./downloads.ts";
 import { NodeSync } from "./node-sync.ts";
 
