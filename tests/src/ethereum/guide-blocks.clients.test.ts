@@ -12,8 +12,11 @@ import {
   type Chain,
   createTestClient,
   http,
+  type Log,
   parseAbi,
   type PublicActions,
+  toEventSelector,
+  toHex,
   type Transport,
   type WalletClient,
 } from "viem";
@@ -54,18 +57,53 @@ test("viem's test client returns to its snapshot", async (t) => {
   assert.equal((await client.getBlock()).hash, hash);
 });
 
-test("a reader gets the logs that it has missed, and none if it has seen the last block", async (t) => {
-  const { client } = await start(t);
-  // This contract's constructor logs one event, in block 2.
-  const hash = await client.sendTransaction({ data: "0x5f5fa0" });
-  const { contractAddress: address } = await client.waitForTransactionReceipt({ hash });
-  for (const [lastSeen, count] of [
-    [1n, 1],
-    [2n, 0],
-  ]) {
-    const { logs } = await runBlock<{ logs: unknown[] }>(blockWith("getLogs", GUIDE), { client, address, lastSeen });
-    assert.equal(logs.length, count);
+test("the indexer catches up with 60,000 events, and continues after its last block", async (t) => {
+  const { url, client } = await start(t);
+  // This contract emits as many empty logs as the number in its call data says.
+  const emitter = "5f355b5f5fa0600190038060025700";
+  const deployed = await client.sendTransactionSync({ data: `0x6e${emitter}5f52600f6011f3` });
+  const address = deployed.contractAddress!;
+  const emit = (count: number) =>
+    client.sendTransaction({ to: address, data: toHex(count, { size: 32 }), gas: 16_000_000n });
+  const testClient = createTestClient({ mode: "anvil", transport: http(url) });
+  // One block alone is too large for viem's default limit, and all together are too many for the node.
+  for (const count of [30_000, ...Array.from({ length: 30 }, () => 1000)]) await emit(count);
+  await testClient.mine({ blocks: 2000 });
+  const saved: string[] = [];
+  let lastBlock = 0n;
+  const catchUp = () =>
+    runBlock(exampleOf("Watch for events", GUIDE).replace(GUIDE_URL, url), {
+      address,
+      loadLastBlock: async () => lastBlock,
+      save: async (logs: readonly Log[], block: bigint) => {
+        saved.push(...logs.map(({ blockNumber, logIndex }) => `${blockNumber} ${logIndex}`));
+        lastBlock = block;
+      },
+    });
+  for (const [added, total] of [
+    [0, 60_000],
+    [0, 60_000],
+    [1, 60_001],
+  ] as const) {
+    if (added > 0) await emit(added);
+    await catchUp();
+    assert.deepEqual([saved.length, new Set(saved).size], [total, total]);
+    assert.equal(lastBlock, (await client.getBlock()).number);
   }
+});
+
+test("the search for an item's history finds that item's events", async (t) => {
+  const { client } = await start(t);
+  // This contract's constructor logs that the items 41 and 42 were handed on.
+  const signature = toEventSelector("HandedOn(uint256,address,address)").slice(2);
+  const events = ["29", "2a"].map((item) => `333360${item}7f${signature}5f5fa4`);
+  const { contractAddress: address } = await client.sendTransactionSync({ data: `0x${events.join("")}` });
+  const code = exampleOf("Read one item's history", GUIDE);
+  const { history } = await runBlock<{ history: { args: { item: bigint } }[] }>(code, { reader: client, address });
+  assert.deepEqual(
+    history.map(({ args }) => args.item),
+    [42n],
+  );
 });
 
 test("Subsquid receives the transaction's call and its changes of state", async (t) => {
