@@ -25,8 +25,9 @@ ENV QUORATE_HOST=0.0.0.0
 # docs/operating/containers.md says which port belongs to which service.
 EXPOSE 7500 7501 7502 7503 7504 7507 7508 7509/udp
 # The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
+# It also ignores a chain that lags or stands still, because some platforms restart unhealthy containers, which would not help.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE&exclude=ethereum').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["quorate"]
 # Without arguments, the image runs a single node with every service. Variables override the settings in this file.
 CMD ["serve", "--config", "/usr/local/etc/single-node.json"]

@@ -181,7 +181,8 @@ function networkService(
     stats: () => chain.stats(),
     linkProblems: () => chain.linkProblems,
     stall: () => {
-      if (chain.fault !== "") return chain.fault;
+      const fault = chain.fault || chain.lag;
+      if (fault !== "") return fault;
       const { secondsSinceBlock: seconds = 0, secondsOverdue = 0, differingPeers = 0 } = chain.stats();
       const hint =
         differingPeers > 0 ? `, and ${differingPeers} of its peers have other transitions or another osakaTime` : "";

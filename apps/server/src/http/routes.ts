@@ -116,8 +116,8 @@ function get(answer: Route["answer"]): Route {
  */
 async function health(reporter: RoutesOptions["reporter"], parameters: URLSearchParams): Promise<HttpResponse> {
   const isLocal = parameters.get("serializable") === "true";
-  let reason = isLocal ? reporter.reason : await reporter.confirmedReason();
   const excluded = parameters.getAll("exclude");
+  let reason = isLocal ? reporter.reason : await reporter.confirmedReason(excluded);
   const failure = Object.entries(reporter.failures).find(([name]) => !excluded.includes(name));
   if (failure !== undefined) reason ||= failure.join(" has failed: ");
   const alarm = [...reporter.alarms().values()].flat().find((name) => !excluded.includes(name));

@@ -103,18 +103,20 @@ export class Reporter {
   /**
    * Like {@link reason}, but also asks each group's leader to confirm that this node is up to date, and checks that the
    * other services are making progress.
+   * @param excluded - The names of services whose progress does not matter to the caller.
    */
-  async confirmedReason(): Promise<string> {
+  async confirmedReason(excluded: readonly string[] = []): Promise<string> {
     if (this.reason !== "") return this.reason;
     const groups = this.runningGroups;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
     await this.supervisor.refresh();
-    return faults.find((fault) => fault !== "") ?? this.stall;
+    return faults.find((fault) => fault !== "") ?? this.stall(excluded);
   }
 
   /** The reason why a service makes no progress, as of the supervisor's last refresh; "" if all services do. */
-  private get stall(): string {
-    return Array.from(this.services.values(), ({ stall }) => stall?.() ?? "").find((stall) => stall !== "") ?? "";
+  private stall(excluded: readonly string[] = []): string {
+    const services = [...this.services].filter(([name]) => !excluded.includes(name));
+    return services.map(([, { stall }]) => stall?.() ?? "").find((stall) => stall !== "") ?? "";
   }
 
   /** The active alarms that make this node reject writes, by group name. */
@@ -137,7 +139,7 @@ export class Reporter {
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
     const { node, settings, members } = this;
-    const reason = this.reason || this.stall;
+    const reason = this.reason || this.stall();
     const { charter, heir } = node.standing ?? {};
     const resumedMs = Math.max(charter?.resumedMs ?? 0, this.divergedMs ?? 0);
     return {

@@ -164,3 +164,33 @@ test("a miner continues with a payload that has new transactions", async (t) => 
   for (const refresh of refreshes) refresh();
   assert.deepEqual(asked, [{ type: "propose" }]);
 });
+
+test("the lag is the age of the block that is being executed, and ends when no further block has come for a while", async (t) => {
+  const { client, output, link } = await start(t);
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
+  const lagS = () => link.lagS(1000 * (genesis.timestamp + 105) + nowMs);
+  const rest = { payloadHash: "", stateHash: "", proof: { round: 0, signatures: [] }, payload: new Uint8Array() };
+  const lags = [lagS()];
+  // Each execution takes 20 s.
+  t.mock.method(client.executor, "execute", async () => {
+    nowMs += 20_000;
+    lags.push(lagS());
+    return { type: "late" } as const;
+  });
+  const validate = async (timestamp: number): Promise<void> => {
+    const place = { parent: "first", height: 1, timestamp, proposer: addresses[2]!.toString() };
+    const block: Block = { ...place, ...rest, seal: { type: "work", bits: 0, nonce: 0 } };
+    await output({ type: "validate", hash: "second", block, offenders: [] });
+    await link.atHead(() => {});
+  };
+  await validate(genesis.timestamp);
+  for (const restMs of [4000, 2000]) {
+    nowMs += restMs;
+    lags.push(lagS());
+  }
+  await validate(genesis.timestamp + 150);
+  // An older block of another branch does not set the node back.
+  await validate(genesis.timestamp);
+  assert.deepEqual(lags, [0, 125, 125, 0, 1, 21]);
+});

@@ -39,6 +39,8 @@ export interface LinkOptions extends SlowOptions {
 
 /** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
+/** A node that catches up waits for the next batch of blocks now and then. Its lag still counts for this long after a block. */
+const FETCH_MS = 5000;
 
 interface ValidBlock {
   /** The block's hash in the consensus engine. */
@@ -74,6 +76,10 @@ export class ConsensusLink {
    * pile up, because a slow disk can delay the consensus engine's reports of new heads.
    */
   private later: readonly Change[] = [];
+  /** The latest timestamp among the blocks that the engine has asked to validate, in Unix seconds. */
+  private reachedS = 0;
+  /** When the last validation ended, on the monotonic clock. It is Infinity during a validation. */
+  private validatedMs = -Infinity;
   private isClosed = false;
   /** Unsubscribes from the transaction pool. It is set once this node mines. */
   private unwatch: (() => void) | undefined;
@@ -100,6 +106,16 @@ export class ConsensusLink {
       await this.handle(output);
       this.builder.resume();
     });
+  }
+
+  /**
+   * Returns the age in seconds of the block that this node is working on, or 0 if it has had none to execute lately. That is how far
+   * the node is behind. The head's age cannot tell, because an idle chain's head is old too. Nor can the heights that peers
+   * announce, because any peer could make those up, whereas the engine has verified this block.
+   */
+  lagS(unixMs: number): number {
+    const restedMs = Math.max(0, performance.now() - this.validatedMs);
+    return restedMs > FETCH_MS ? 0 : Math.max(0, Math.floor((unixMs - restedMs) / 1000) - this.reachedS);
   }
 
   /**
@@ -150,7 +166,9 @@ export class ConsensusLink {
         return this.builder.request(output);
       case "validate":
         this.builder.pause();
-        return this.validate(output);
+        this.reachedS = Math.max(this.reachedS, output.block.timestamp);
+        this.validatedMs = Infinity;
+        return this.validate(output).finally(() => (this.validatedMs = performance.now()));
       case "head":
         this.builder.onHead(output.head.height);
         return this.follow(output);

@@ -107,6 +107,8 @@ export function networkChain(plan: Pick<ChainPlan, "rules" | "genesis">): ChainS
  */
 const RECENT_MS = 3000;
 const CATCH_UP_MS = 10_000;
+/** A node is far behind if it lags by this many times the time limit for a proposal, which makes 30 s by default. */
+const LAG_PROPOSALS = 10;
 const POLL_MS = 50;
 /** The default genesis timestamp: 1 January 2026. */
 const BEGIN = 1_767_225_600;
@@ -351,6 +353,13 @@ export class NetworkNode {
   /** Why this node answers no clients, or "" if it has a state that it can vouch for. */
   get fault(): string {
     return this.sync.fault;
+  }
+
+  /** Says that this node is far behind the chain, or is "". It goes on answering clients, from its old state. */
+  get lag(): string {
+    const seconds = this.link.lagS(this.options.node.clock.wallMs());
+    if (1000 * seconds <= LAG_PROPOSALS * this.pace.proposeMs) return "";
+    return `this node is ${seconds} s behind the Ethereum chain, and is catching up: a restart would not help`;
   }
 
   private showFault(): void {
