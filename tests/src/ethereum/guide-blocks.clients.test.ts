@@ -1,6 +1,7 @@
 /** Runs the blocks of docs/guides/ethereum.md with viem and Subsquid, on a chain that already has a transaction. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 
 import { atEnd } from "@quorate/testkit/cleanup";
@@ -22,8 +23,9 @@ import {
 } from "viem";
 
 import { blockWith, exampleOf } from "../package/documented-code.ts";
-import { COMMAND_MS } from "../package/installed-package.ts";
+import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
 import { runBlock } from "../package/run-block.ts";
+import { compile } from "./solc.ts";
 
 const GUIDE = "docs/guides/ethereum.md";
 const GUIDE_URL = "http://127.0.0.1:7507";
@@ -104,6 +106,12 @@ test("the search for an item's history finds that item's events", async (t) => {
     history.map(({ args }) => args.item),
     [42n],
   );
+});
+
+test("the supply-chain example deploys the contract that it shows", () => {
+  const example = readFileSync(`${ROOT}/examples/supply-chain.ts`, "utf8");
+  const { evm } = compile(/^contract .*?^}/ms.exec(example)![0]);
+  assert.ok(example.includes(`"0x${evm.bytecode.object}"`));
 });
 
 test("Subsquid receives the transaction's call and its changes of state", async (t) => {

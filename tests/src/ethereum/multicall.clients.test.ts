@@ -5,21 +5,15 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { test, type TestContext } from "node:test";
 
 import { DevelopmentNode } from "@quorate/ethereum";
-import { peerFile } from "@quorate/testkit/peers/installed";
-import { type Abi, type BaseError, createWalletClient, encodeFunctionData, type Hex, http, publicActions } from "viem";
+import { type BaseError, createWalletClient, encodeFunctionData, type Hex, http, publicActions } from "viem";
 import { privateKeyToAccount } from "viem/accounts";
 import { hardhat } from "viem/chains";
 
 import { keyOf } from "./client-sessions.ts";
-
-interface Contract {
-  readonly abi: Abi;
-  readonly evm: { readonly deployedBytecode: { readonly object: string } };
-}
+import { compile } from "./solc.ts";
 
 type Call = readonly [name: string, args?: readonly unknown[], value?: bigint];
 
@@ -29,24 +23,9 @@ const MULTICALL = "0xcA11bde05977b3631167028862bE2a173976CA11";
  * tests send.
  */
 const [ECHO, FAILING] = ["4", "9"].map((digit) => `0x${digit.padStart(40, "0")}`);
-const require = createRequire(import.meta.url);
-const { abi, evm } = compile();
-
-function compile(): Contract {
-  const solc = require(peerFile("solidity", "node_modules/solc")) as { compile(input: string): string };
-  const file = new URL("../../../services/ethereum/src/execution/Multicall.sol", import.meta.url);
-  const input = {
-    language: "Solidity",
-    sources: { source: { content: readFileSync(file, "utf8") } },
-    settings: {
-      optimizer: { enabled: true },
-      metadata: { appendCBOR: false },
-      outputSelection: { "*": { "*": ["abi", "evm.deployedBytecode.object"] } },
-    },
-  };
-  const output = JSON.parse(solc.compile(JSON.stringify(input))) as { contracts: { source: { Multicall: Contract } } };
-  return output.contracts.source.Multicall;
-}
+const { abi, evm } = compile(
+  readFileSync(new URL("../../../services/ethereum/src/execution/Multicall.sol", import.meta.url), "utf8"),
+);
 
 async function start(t: TestContext) {
   const node = await DevelopmentNode.create();
