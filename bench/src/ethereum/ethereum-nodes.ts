@@ -1,4 +1,4 @@
-/** Starts Ethereum development nodes for the benchmarks, each in its own process. */
+/** Starts single Ethereum nodes for the benchmarks, each in its own process. */
 
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
@@ -43,14 +43,19 @@ export class EthereumNode {
 }
 
 /** Starts this project's node, and that of the `--beside` checkout if there is one. */
-export async function startQuorateNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
-  const nodes = [await ours(OURS, intervalMs)];
-  if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, OTHER_CHECKOUT));
+export async function startQuorateNodes(intervalMs?: number, chain: string = "dev"): Promise<readonly EthereumNode[]> {
+  const nodes = [await ours(OURS, intervalMs, chain)];
+  if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, chain, OTHER_CHECKOUT));
   return nodes;
 }
 
-async function ours(name: string, intervalMs: number | undefined, checkout?: string): Promise<EthereumNode> {
-  const cluster = startQuorate({ names: ["n1"], services: "ethereum", flags: ["--chain", "dev"] }, checkout);
+async function ours(
+  name: string,
+  intervalMs: number | undefined,
+  chain: string,
+  checkout?: string,
+): Promise<EthereumNode> {
+  const cluster = startQuorate({ names: ["n1"], services: "ethereum", flags: ["--chain", chain] }, checkout);
   await cluster.ready;
   const port = cluster.ports[0]! + 5;
   const node = new EthereumNode(name, `http://${HOST}:${port}`, cluster.pids()[0]!, cluster.stop);
