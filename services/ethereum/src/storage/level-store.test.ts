@@ -64,12 +64,12 @@ for (const [where, open] of [
 
   test(`${where}, thousands of keys stay in order while most are deleted and added again`, async (t) => {
     const store = await open(t);
-    const all = Array.from({ length: 3000 }, (_, i) => `k${(i * 7919) % 3000}`);
-    const isKept = (key: string) => key < "k12" || key > "k8";
+    const all = Array.from({ length: 3000 }, (_, i) => `l${(i * 7919) % 3000}`);
+    const isKept = (key: string) => key < "l12" || key > "l8";
     const check = async (keys: readonly string[]) => {
-      for (const gte of ["", "k1199", "k2", "k95", "l"]) {
-        const expected = keys.filter((key) => key >= gte && key < "k99").toSorted();
-        assert.deepEqual(await store.keys({ gte, lt: "k99", limit: 1000 }), expected.slice(0, 1000));
+      for (const gte of ["", "l", "l1199", "l2", "l95", "l999"]) {
+        const expected = keys.filter((key) => key >= gte && key < "l99").toSorted();
+        assert.deepEqual(await store.keys({ gte, lt: "l99", limit: 1000 }), expected.slice(0, 1000));
       }
     };
     for (const kept of [all, all.filter(isKept), [], all]) {

@@ -23,8 +23,10 @@ export interface HeightRange {
   readonly last: number;
 }
 
+/** All keys of the index begin with this. */
+export const LOG_KEYS = "l";
 /** The term that every log has, for searches that name neither an address nor a topic. */
-const ANY = "l*";
+const ANY = `${LOG_KEYS}*`;
 const HEIGHT_DIGITS = 12;
 /** A term's heights are read in batches of this size. One batch costs about as much as decoding a small block. */
 const BATCH = 64;
@@ -89,7 +91,7 @@ export async function* heightsWith(
 }
 
 function termOf(position: number, value: LogValue): string {
-  return `l${position}${value}`;
+  return `${LOG_KEYS}${position}${value}`;
 }
 
 /** Walks through the blocks of one term, up to the height `last`. */

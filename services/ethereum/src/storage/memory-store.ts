@@ -1,5 +1,6 @@
 /** A store in memory, for chains that need not outlive the process. */
 
+import { LOG_KEYS } from "./log-index.ts";
 import type { Change, KeyRange, Store } from "./store.ts";
 
 /** A page of keys is split in two when it reaches this size, so that an insertion never moves many keys. */
@@ -7,7 +8,10 @@ const PAGE = 512;
 
 export class MemoryStore implements Store {
   private readonly values = new Map<string, Uint8Array>();
-  /** All keys in ascending order, as in the leaves of a B-tree. No page is empty, unless it is the only one. */
+  /**
+   * The keys of the index of logs in ascending order, as in the leaves of a B-tree. No page is empty, unless it is the only one.
+   * Other keys are rarely listed, and keeping them in order too would make each block a quarter more expensive.
+   */
   private readonly pages: string[][] = [[]];
 
   get(key: string): Promise<Uint8Array | undefined> {
@@ -15,6 +19,10 @@ export class MemoryStore implements Store {
   }
 
   keys({ gte, lt, limit }: KeyRange): Promise<readonly string[]> {
+    if (!gte.startsWith(LOG_KEYS) || !lt.startsWith(LOG_KEYS)) {
+      const found = [...this.values.keys()].filter((key) => key >= gte && key < lt);
+      return Promise.resolve(found.toSorted().slice(0, limit));
+    }
     let [page, at] = this.placeOf(gte);
     const keys = this.pages[page]!.slice(at, at + limit);
     while (keys.length < limit && ++page < this.pages.length)
@@ -24,7 +32,7 @@ export class MemoryStore implements Store {
 
   write(changes: readonly Change[]): Promise<void> {
     for (const [key, value] of changes) {
-      if (this.values.has(key) !== (value !== undefined)) this.toggle(key);
+      if (key.startsWith(LOG_KEYS) && this.values.has(key) !== (value !== undefined)) this.toggle(key);
       if (value === undefined) this.values.delete(key);
       else this.values.set(key, value);
     }
