@@ -13,14 +13,21 @@
 import type { TLSSocket } from "node:tls";
 
 import type { Signer } from "@quorate/blockchain";
-import { type Codec, struct, text, union, utf8 } from "@quorate/kernel";
+import { type Codec, struct, text, uint, union, utf8 } from "@quorate/kernel";
 
 import { crypto } from "../consensus/identity.ts";
 
 /** The maximum size of a hello and of its answer. */
 export const HANDSHAKE_BYTES = 1024;
 
+/**
+ * The version of the handshake and of all messages after it. Every version's hello must begin with this number, and the refusal
+ * `version` must keep its tag. A later release can then fall back to a version that its peer speaks.
+ */
+export const WIRE_VERSION = 1;
+
 export interface Hello {
+  readonly version: number;
   /** The hash of the genesis block. */
   readonly chain: string;
   /** A random id of the dialling node's process, by which a node notices that it has dialled itself. */
@@ -42,6 +49,7 @@ export const REFUSALS = {
   proof: "the proof of the validator key is invalid, as it is behind a proxy that ends TLS",
   followers: "it accepts only validators and the keys in its --peers: use a node with --accept-followers",
   certificate: "it runs with --client-cert-auth, and does not trust the certificate in this node's --cert-file",
+  version: "it does not speak this release's version of the protocol between nodes: upgrade the older of the two",
 } as const;
 
 export type Refusal = keyof typeof REFUSALS;
@@ -50,6 +58,7 @@ export type Refusal = keyof typeof REFUSALS;
 export type Answer = { readonly type: "welcome"; readonly signature: string } | { readonly type: Refusal };
 
 export const HELLO: Codec<Hello> = struct<Hello>({
+  version: uint,
   chain: text,
   run: text,
   address: text,
@@ -66,6 +75,7 @@ export const ANSWER: Codec<Answer> = union<Answer>({
   proof: [5, {}],
   followers: [6, {}],
   certificate: [7, {}],
+  version: [8, {}],
 });
 
 /** What a signature says: on this connection of this chain, I am the side that dials, or accepts as, the expected key. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
+import { buffer } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
@@ -10,7 +11,7 @@ import { RevocationLists } from "@quorate/net/revocation-lists";
 import { Authority, localCredentials } from "@quorate/testkit/authority";
 import { until } from "@quorate/testkit/wait";
 
-import { HELLO, REFUSALS } from "./handshake.ts";
+import { ANSWER, HELLO, REFUSALS } from "./handshake.ts";
 import { A, B, C, CHAIN, isLinked, type Linked, OUTSIDER, problemOf, senderOf, startLinks } from "./links.fixture.ts";
 import { validatorName } from "./peer-links.ts";
 
@@ -41,7 +42,9 @@ async function stranger(t: TestContext, target: Linked, address: string = "", lo
   const socket = net.connect({ ...parseAddress(target.address)!, ...(localAddress && { localAddress }) });
   const secure = tls.connect({ socket, rejectUnauthorized: false }).on("error", () => {});
   t.after(() => secure.destroy());
-  secure.write(framed(encode(HELLO, { chain: CHAIN, run: "", address, expected: "", key: "", signature: "" })));
+  secure.write(
+    framed(encode(HELLO, { version: 1, chain: CHAIN, run: "", address, expected: "", key: "", signature: "" })),
+  );
   await once(secure, "data");
   return secure;
 }
@@ -55,6 +58,13 @@ test("two validators talk in both directions, although only one lists the other"
   b.send(validatorName(A.address), "to a");
   assert.equal((await senderOf(b, long)).validator, A.address);
   assert.equal((await senderOf(a, "to a")).validator, B.address);
+});
+
+test("a hello of another version is refused with that reason, whatever follows the version", async (t) => {
+  const socket = tls.connect({ ...parseAddress((await startLinks(t, A)).address)!, rejectUnauthorized: false });
+  t.after(() => socket.destroy());
+  socket.write(framed(Uint8Array.of(2, 0xff)));
+  assert.deepEqual(await buffer(socket), framed(encode(ANSWER, { type: "version" })));
 });
 
 test("a node that names a validator's key without having it is refused, whichever side dials", async (t) => {

@@ -10,7 +10,7 @@ import { isIP } from "node:net";
 import { connect, createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
 
 import type { Signer } from "@quorate/blockchain";
-import { decode, demand, encode, type NodeId } from "@quorate/kernel";
+import { decode, demand, encode, type NodeId, Reader, uint } from "@quorate/kernel";
 import {
   type Address,
   connectFault,
@@ -29,7 +29,17 @@ import {
 
 import { Budget } from "./budget.ts";
 import { Connection } from "./connection.ts";
-import { ANSWER, HANDSHAKE_BYTES, HELLO, type Hello, isProven, prove, type Refusal, REFUSALS } from "./handshake.ts";
+import {
+  ANSWER,
+  HANDSHAKE_BYTES,
+  HELLO,
+  type Hello,
+  isProven,
+  prove,
+  type Refusal,
+  REFUSALS,
+  WIRE_VERSION,
+} from "./handshake.ts";
 import { isHostAndPort, type ListedPeer } from "./listed-peer.ts";
 
 /** A connection whose handshake has succeeded. */
@@ -184,7 +194,15 @@ export class PeerPort {
     // Stay anonymous unless the operator has named the key at this address. Other addresses may come from an attacker.
     const own = key === undefined ? undefined : signer;
     const signature = own === undefined ? "" : prove(socket, { chain, expected, side: "dials" }, own);
-    const hello = { chain, run: this.run, address: this.self, expected, key: own?.address ?? "", signature };
+    const hello = {
+      version: WIRE_VERSION,
+      chain,
+      run: this.run,
+      address: this.self,
+      expected,
+      key: own?.address ?? "",
+      signature,
+    };
     connection.send(encode(HELLO, hello));
   }
 
@@ -215,13 +233,15 @@ export class PeerPort {
       onMessage: (message) => {
         demand(!hasHello, "a node waits for the answer to its hello");
         hasHello = true;
+        // Read the version alone, because the rest of another version's hello may have any format.
+        if (uint.read(new Reader(message)) !== WIRE_VERSION) return this.refuse(connection, "version");
         this.answer(connection, socket, decode(HELLO, message)).catch(() => socket.destroy());
       },
     });
   }
 
   private async answer(connection: Connection, socket: TLSSocket, hello: Hello): Promise<void> {
-    const { chain, signer, refusalOf, onLink, warnings } = this.options;
+    const { chain, signer, refusalOf, onLink } = this.options;
     const { expected } = hello;
     const remote = remoteOf(socket);
     const credentials = {
@@ -230,17 +250,23 @@ export class PeerPort {
       certifiedUntilMs: this.certifiedUntilMs(socket),
     };
     const refusal = this.faultOf(socket, hello) ?? refusalOf(credentials);
-    if (refusal !== undefined) {
-      warnings.warn(remote, `a node was refused, and was told about this one: ${REFUSALS[refusal]}`);
-      connection.send(encode(ANSWER, { type: refusal }));
-      return void socket.end();
-    }
+    if (refusal !== undefined) return this.refuse(connection, refusal);
     const signature = expected === "" ? "" : prove(socket, { chain, expected, side: "accepts" }, signer!);
     const address = await nameOf(hello.address, socket);
     if (socket.destroyed) return;
     this.accepted.get(remote)?.handshakeDone();
     connection.send(encode(ANSWER, { type: "welcome", signature }));
     onLink({ ...credentials, connection, address, origin: originOf(socket.remoteAddress) });
+  }
+
+  private refuse(connection: Connection, refusal: Refusal): void {
+    const { socket } = connection;
+    this.options.warnings.warn(
+      remoteOf(socket),
+      `a node was refused, and was told about this one: ${REFUSALS[refusal]}`,
+    );
+    connection.send(encode(ANSWER, { type: refusal }));
+    socket.end();
   }
 
   private faultOf(socket: TLSSocket, { chain, run, expected, key, signature }: Hello): Refusal | undefined {
