@@ -151,7 +151,7 @@ const LAYERS = {
     "services/transactions",
     "services/zookeeper",
   ],
-  testkit: ["kernel", "runtime/host", "runtime/http", "runtime/net", "runtime/service"],
+  testkit: ["kernel", "runtime/host", "runtime/http", "runtime/net", "runtime/service", "services/ethereum"],
   tests: [
     "kernel",
     "services/zookeeper",

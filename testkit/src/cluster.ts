@@ -103,6 +103,8 @@ export interface ClusterOptions {
   readonly initializes?: boolean;
   /** Whether the nodes report their memory to {@link Cluster.usedBytes}. Their caches are then as small as possible. */
   readonly hasMemoryProbes?: boolean;
+  /** Whether the nodes form no cluster, and find each other by their other flags. See `chainBy`. */
+  readonly isIndependent?: boolean;
   /** Called before the nodes start for the first time. */
   readonly prepare?: (cluster: Cluster) => void;
 }
@@ -121,6 +123,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   program: string;
   /** The hosts of the nodes, unless they share a loopback address. */
   readonly hosts: Hosts | undefined;
+  readonly isIndependent: boolean;
   private readonly flags: readonly string[];
   private readonly flagsOf: ClusterOptions["flagsOf"];
   private readonly portBase: number;
@@ -138,6 +141,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.names = options.names ?? NAMES;
     this.hosts = options.hosts;
     this.flagsOf = options.flagsOf;
+    this.isIndependent = options.isIndependent ?? false;
     this.hasMemoryProbes = options.hasMemoryProbes ?? false;
     this.program = options.program ?? COMMAND;
     // Benchmarks also run checkouts from before `quorate init`, whose nodes found a cluster by themselves.
@@ -227,6 +231,14 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
 
   /** Starts a second process for a node, without replacing the process that the cluster has on record. */
   launchAside(name: NodeName, flags: Flags = {}): NodeProcess {
+    if (this.isIndependent) {
+      const ofMembers = {
+        "--peer-cert-file": undefined,
+        "--peer-key-file": undefined,
+        "--peer-trusted-ca-file": undefined,
+      };
+      return this.serve(name, { "--port-base": String(this.base(name)), ...ofMembers, ...flags }, this.flags);
+    }
     const cluster = this.names.map((each) => `${each}=${this.peer(each)}`).join(",");
     if (this.initializes) this.init(name);
     return this.serve(name, { "--cluster": cluster, ...flags }, this.flags);

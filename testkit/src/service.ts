@@ -30,8 +30,6 @@ export interface ServiceOptions {
    * entry once it listens. By default, the node is the only member.
    */
   readonly members?: Map<string, Address>;
-  /** The members that found the cluster, once all of them run. Default: all `members`. */
-  readonly founders?: readonly string[];
   /**
    * A data directory that is kept after the node has stopped. By default, the node gets a temporary directory that is
    * removed.
@@ -66,9 +64,8 @@ export async function startService<P extends Parts>(
   options: ServiceOptions = {},
 ): Promise<P & StartedService> {
   const { name = "n1", members = new Map([[name, ANY_PORT]]), onFatal = rethrow } = options;
-  const { founders = [...members.keys()] } = options;
   const dataDir = options.dataDir ?? fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
-  const node = new Node({ name, members, founders, listen: ANY_PORT, dataDir, onFatal });
+  const node = new Node({ name, members, founders: [...members.keys()], listen: ANY_PORT, dataDir, onFatal });
   const log = members.size === 1 ? ALONE : WITH_OTHERS;
   const group = { id: service.groupId, name: service.name, engine: service.engines[0], log };
   const parts = prepare({ node, group, dataDir });

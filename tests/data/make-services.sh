@@ -13,7 +13,7 @@ cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/p
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
 node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 \
-  --services zookeeper,chubby,documents,ethereum --checkpoint-bytes 65536 >"$work/log" 2>&1 &
+  --services zookeeper,chubby,documents --checkpoint-bytes 65536 >"$work/log" 2>&1 &
 up=$!
 until curl --silent --fail 127.0.0.1:27000/health >/dev/null; do sleep 0.5; done
 
@@ -23,18 +23,12 @@ node --input-type=module <<'END'
 import { execFileSync } from "node:child_process";
 import { connect } from "quorate";
 import { Chubby } from "quorate/chubby";
-import { createWalletClient, http, publicActions } from "viem";
-import { mnemonicToAccount } from "viem/accounts";
-import { hardhat } from "viem/chains";
 
 const quorate = (input, ...words) =>
   execFileSync(process.execPath, ["apps/cli/bin/quorate.mjs", ...words, "--port-base", "27000"], { input });
 const endpoints = ["127.0.0.1:27000", "127.0.0.1:27020", "127.0.0.1:27040"];
 const zookeeper = connect("zookeeper://127.0.0.1:27003");
 const cell = new Chubby({ endpoints });
-const account = mnemonicToAccount(`${"test ".repeat(11)}junk`);
-const transport = http("http://127.0.0.1:27007");
-const wallet = createWalletClient({ account, chain: hardhat, transport }).extend(publicActions);
 let text = "";
 
 /** Uses each service. The sessions stay open. */
@@ -46,8 +40,6 @@ async function write(name) {
   await cell.open(`/nodes/${name}`, { create: "may", isEphemeral: true, contents: name });
   await cell.lock(`/locks/${name}`);
   quorate((text += `${name}\n`), "documents", "import", "notes", "--text", "text");
-  const hash = await wallet.sendTransaction({ to: `0x${"11".repeat(20)}`, value: 1n });
-  await wallet.waitForTransactionReceipt({ hash, pollingInterval: 200 });
 }
 
 /** Writes so much that each group has a checkpoint. */

@@ -138,7 +138,11 @@ test("a node starts or joins only with the access flags of the data", async (t) 
 
 test("a node with the chain of other settings says what to do", async (t) => {
   const dir = temporaryDirectory(t);
-  const chain = ["--services", "ethereum", "--chain", "proof-of-authority"];
+  const keyFile = path.join(temporaryDirectory(t), "key");
+  fs.writeFileSync(keyFile, "1".padStart(64, "0"));
+  const validator = "0x7e5f4552091a69125d5dfcb7b8c2659029395bdf";
+  const chain = ["--services", "ethereum", "--validators", validator, "--validator-key-file", keyFile];
+  await ask("init", "--data-dir", dir);
   const node = new Running(t, argumentsFor(dir, ...chain));
   const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
   await until(async () => {

@@ -7,6 +7,11 @@ import { test, type TestContext } from "node:test";
 import { RunningNode } from "./running-node.ts";
 import { nodeSettings } from "./settings/node-settings.ts";
 
+/** A validator whose key nobody has. */
+const NOBODY = `0x${"1".repeat(40)}`;
+/** Proof of work needs neither a founding nor a download, so such a node has a state at once. Without a key, it mines nothing. */
+const IDLE = { chain: "proof-of-work", validators: NOBODY };
+
 /** Starts a node of a chain that cannot advance, and returns the address of its HTTP port. */
 async function start(t: TestContext, flags: Readonly<Record<string, string>>): Promise<string> {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-ethereum-"));
@@ -24,11 +29,15 @@ async function start(t: TestContext, flags: Readonly<Record<string, string>>): P
 }
 
 test("a node that cannot know yet whether its chain has run before is not healthy", async (t) => {
-  const http = await start(t, { cluster: "n1=127.0.0.1:0,n2=127.0.0.1:1,n3=127.0.0.1:2" });
+  const http = await start(t, { validators: NOBODY, peers: "127.0.0.1:1" });
   const health = await fetch(`http://${http}/health`);
   assert.equal(health.status, 503);
   assert.match(await health.text(), /has no state of the Ethereum chain yet/);
   assert.match(await (await fetch(`http://${http}/status`)).text(), /"healthy":false,"reason":"this node has no state/);
+});
+
+test("a chain needs its validators", async (t) => {
+  await assert.rejects(start(t, {}), /needs its --validators.*use quorate up/);
 });
 
 test("a consortium's validator refuses to serve the public, and a follower's key must have a use", async (t) => {
@@ -43,7 +52,7 @@ test("a consortium's validator refuses to serve the public, and a follower's key
 
 test("a node fails its health check after a minute without a block", async (t) => {
   // Nobody has the validator's key, so the chain does not advance and its age equals the service's uptime.
-  const http = await start(t, { validators: `0x${"1".repeat(40)}` });
+  const http = await start(t, IDLE);
   assert.equal((await fetch(`http://${http}/health`)).status, 200);
   const laterMs = Date.now() + 61_000;
   t.mock.method(Date, "now", () => laterMs);
@@ -54,6 +63,6 @@ test("a node fails its health check after a minute without a block", async (t) =
 });
 
 test("a node is not healthy before its chain has the trusted block", async (t) => {
-  const http = await start(t, { trustedBlock: `1000:0x${"A".repeat(64)}`, validators: `0x${"1".repeat(40)}` });
+  const http = await start(t, { trustedBlock: `1000:0x${"A".repeat(64)}`, ...IDLE });
   assert.match(await (await fetch(`http://${http}/health`)).text(), /has not yet reached --trusted-block 1000/);
 });

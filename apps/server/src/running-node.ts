@@ -23,7 +23,6 @@ import type { RequestOptions } from "./http/requests.ts";
 import { sharesPeerPort } from "./listeners.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
-import { isMemberList, memberList, needsMemberList } from "./members/member-list.ts";
 import { memberOperations, resumeOperation } from "./members/operations.ts";
 import { adoptSettings, CLUSTER_FILES } from "./members/place.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
@@ -149,7 +148,6 @@ export class RunningNode {
       mayGrow: !settings.foundsAlone,
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
-      validators: settings.services.includes("ethereum") ? () => this.view.reports() : undefined,
       sharesPeerPort: sharesPeerPort(settings),
       checksRemovals: settings.checksRemovals,
     });
@@ -172,7 +170,6 @@ export class RunningNode {
       // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of this.definitions) await this.supervisor.prepare(definition);
-      if (needsMemberList(settings)) this.replicate(memberList());
       if (hasListeners) recallAnnounced(dataDir, this.node);
       const peer = await this.node.start();
       this.hasAllGroups = true;
@@ -208,7 +205,7 @@ export class RunningNode {
 
   /** Whether any of the node's services has a replicated group, and therefore a leader. */
   get isReplicated(): boolean {
-    return this.node.groups.some((group) => !isMemberList(group));
+    return this.node.groups.length > 0;
   }
 
   private get services(): ReadonlyMap<string, PreparedService> {
@@ -264,9 +261,13 @@ export class RunningNode {
    */
   readonly host: Node["host"] = (options) => this.node.host(options);
 
-  /** Simulates a network partition for tests: drops all messages to and from exactly these members. */
-  separate(members: readonly string[]): void {
-    this.node.separate(new Set(members));
+  /**
+   * Simulates a network partition for tests: drops all messages to and from exactly these nodes. A member is given by its name,
+   * and an independent node by the `host:port` under which this node lists it.
+   */
+  async separate(nodes: readonly string[]): Promise<void> {
+    if (this.options.settings.independence === undefined) return this.node.separate(new Set(nodes));
+    for (const service of this.services.values()) await service.separate?.(nodes);
   }
 
   /** Makes a service fail as if it had thrown `error`, for tests. */
@@ -347,8 +348,7 @@ export class RunningNode {
       addressOf: settings.addressOf,
       founders: settings.joinedCluster === undefined ? founders : [],
       // A node without any replicated log has nothing that a second founding could lose.
-      founding:
-        cluster.length === 1 && !needMajority(services) && !needsMemberList(settings) ? "all" : settings.founding,
+      founding: cluster.length === 1 && !needMajority(services) ? "all" : settings.founding,
       foundsAlone: settings.foundsAlone,
       isIndependent: settings.independence !== undefined,
       // Unlike etcd, ZooKeeper does not require that its servers have the same list of addresses.
@@ -364,9 +364,7 @@ export class RunningNode {
       resumesUnasked: listeners !== undefined,
       // Each group needs a service that vouches for it. An application's own state machines have none.
       isUnused: () => {
-        const names = [...this.definitions, ...this.node.groups.filter((group) => !isMemberList(group))].map(
-          ({ name }) => name,
-        );
+        const names = [...this.definitions, ...this.node.groups].map(({ name }) => name);
         return names.length > 0 && names.every((name) => this.services.get(name)?.isUnused?.() === true);
       },
       settings: sharedSettings(settings),
@@ -510,7 +508,6 @@ export class RunningNode {
       this.watched.add(group);
       let { members } = group;
       const report = (): void => {
-        if (isMemberList(group)) return;
         const { name, leader, term } = group.status();
         if (leader !== undefined) this.reporter.availability.sawLeader(name, leader, term);
         this.options.onLeader?.({ group: name, leader: leader ?? null, term });

@@ -10,6 +10,8 @@
 
 import { readFileSync } from "node:fs";
 
+import { chainBy } from "@quorate/testkit/chain";
+
 import { cpuSeconds, launchNodes, HOST } from "../clusters.ts";
 import { percentile, report, type Row } from "../report.ts";
 import { EthereumNode } from "./ethereum-nodes.ts";
@@ -21,7 +23,6 @@ const VALIDATORS = ["n1", "n2", "n3", "n4"] as const;
 /** Batches of transfers in a second. */
 const BATCHES = 10;
 const POLL_MS = 50;
-const FLAGS = ["--chain", "proof-of-stake"];
 
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -99,7 +100,7 @@ async function furtherRounds(port: number): Promise<number> {
   return Number(/_events_total\{group="ethereum",type="round"\} (\d+)/.exec(text)?.[1] ?? 0);
 }
 
-const cluster = launchNodes({ names: VALIDATORS, services: "ethereum", flags: FLAGS });
+const cluster = launchNodes(chainBy("proof-of-stake", { names: VALIDATORS }));
 try {
   const nodes = VALIDATORS.map((name) => {
     return new EthereumNode(name, `http://${HOST}:${cluster.base(name) + 7}`, cluster.process(name).pid, () =>

@@ -1,5 +1,7 @@
 /** Starts single Ethereum nodes for the benchmarks, each in its own process. */
 
+import { chainBy } from "@quorate/testkit/chain";
+
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
 import { OURS } from "../samples.ts";
@@ -55,7 +57,8 @@ async function ours(
   chain: string,
   checkout?: string,
 ): Promise<EthereumNode> {
-  const cluster = startQuorate({ names: ["n1"], services: "ethereum", flags: ["--chain", chain] }, checkout);
+  const options = { names: ["n1"], services: "ethereum" } as const;
+  const cluster = startQuorate(chain === "dev" ? options : chainBy(chain, options), checkout);
   await cluster.ready;
   const port = cluster.ports[0]! + 5;
   const node = new EthereumNode(name, `http://${HOST}:${port}`, cluster.pids()[0]!, cluster.stop);

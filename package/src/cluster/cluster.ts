@@ -21,8 +21,9 @@ import {
 } from "@quorate/calls";
 import { type ConnectOptions, connectOver, type Quorate } from "@quorate/client";
 import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
-import { markFounder } from "@quorate/host";
+import { markFounder, publicError } from "@quorate/host";
 import type { Leadership } from "@quorate/server";
+import { isLocalChain, localChainSettings } from "@quorate/server/settings";
 
 import { TestNode } from "./test-node.ts";
 
@@ -30,7 +31,10 @@ import { TestNode } from "./test-node.ts";
 export interface ClusterOptions extends CallOptions {
   /** Number of nodes, called `n1`, `n2` and so on. Default 3. */
   readonly nodes?: number | undefined;
-  /** The services to run, as in `quorate up --services`. Default `etcd`, which {@link Cluster.connect} uses. */
+  /**
+   * The services to run, as in `quorate up --services`. Default `etcd`, which {@link Cluster.connect} uses. With only
+   * `ethereum`, the nodes are the validators of a chain, or a single node runs a development chain.
+   */
   readonly services?: readonly string[] | undefined;
   /** Further flags of `quorate serve` in camel case: `{ quotaBytes: 1_048_576 }`. */
   readonly flags?: Readonly<Record<string, unknown>> | undefined;
@@ -56,7 +60,7 @@ process.on("exit", () => {
  */
 export class Cluster {
   private readonly directory: string;
-  private readonly byName: ReadonlyMap<string, TestNode>;
+  private readonly byName = new Map<string, TestNode>();
   private readonly services: readonly string[];
   /** The clients from {@link connect}, each with its access to the network. */
   private readonly clients = new Map<Quorate, ClientLink>();
@@ -77,25 +81,27 @@ export class Cluster {
     this.services = services;
     this.directory = mkdtempSync(path.join(os.tmpdir(), "quorate-test-"));
     directories.add(this.directory);
+  }
+
+  /** Creates the nodes, either as the founders of a cluster or as the validators of a chain. */
+  private async create({ nodes = 3, flags = {} }: ClusterOptions): Promise<void> {
+    const { directory, services } = this;
     const names = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
-    const common = {
-      cluster: names.map((name) => `${name}=127.0.0.1:0`).join(","),
-      services: services.join(","),
-      portBase: 0,
-      logLevel: "silent",
-      ...TIMES,
-      ...flags,
-    };
+    const common = { services: services.join(","), portBase: 0, logLevel: "silent", ...TIMES, ...flags };
+    const chain = isLocalChain(services, { flags: common }, nodes)
+      ? await localChainSettings(directory, new Map(names.map((name) => [name, 0])))
+      : undefined;
+    this.checkOpen();
+    const cluster = names.map((name) => `${name}=127.0.0.1:0`).join(",");
     const onLeader = (leadership: Leadership): void => this.learn(leadership);
     const onListening = (node: TestNode): void => this.locate(node);
-    this.byName = new Map(
-      names.map((name) => {
-        const dataDir = path.join(this.directory, name);
-        mkdirSync(dataDir);
-        return [name, new TestNode({ name, dataDir, flags: common, onLeader, onListening })];
-      }),
-    );
-    markFounder(path.join(this.directory, "n1"));
+    for (const name of names) {
+      const dataDir = path.join(directory, name);
+      mkdirSync(dataDir, { recursive: true });
+      const own = chain?.get(name) ?? { cluster };
+      this.byName.set(name, new TestNode({ name, dataDir, flags: { ...common, ...own }, onLeader, onListening }));
+    }
+    if (chain === undefined) markFounder(path.join(directory, "n1"));
   }
 
   /**
@@ -109,6 +115,7 @@ export class Cluster {
     checkCall(options, OPTIONS);
     const cluster = new Cluster(options);
     const start = async (): Promise<void> => {
+      await cluster.create(options).catch((error: unknown) => Promise.reject(publicError(error)));
       await Promise.all(cluster.nodes.map((name) => cluster.launch(name)));
       if (cluster.node("n1").isReplicated) await cluster.leader({ timeoutMs: options.timeoutMs });
     };
@@ -392,7 +399,9 @@ export class Cluster {
   }
 
   private separate(name: string): Promise<void> {
-    return this.node(name).ask({ type: "separate", members: this.separatedFrom(name) });
+    // The nodes of a chain know each other by their addresses, and not by their names.
+    const members = this.separatedFrom(name).map((other) => this.node(other).chainAddress ?? other);
+    return this.node(name).ask({ type: "separate", members });
   }
 
   private node(name: string): TestNode {

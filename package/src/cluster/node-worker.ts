@@ -49,8 +49,7 @@ function handle(node: RunningNode, message: ToNode): void {
     case "locate":
       return node.locate(message.member, message.addresses);
     case "separate":
-      node.separate(message.members);
-      return send({ type: "done" });
+      return void node.separate(message.members).then(() => send({ type: "done" }), fail);
     case "disk":
       disk.state = message.state;
       return send({ type: "done" });

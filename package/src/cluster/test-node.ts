@@ -56,6 +56,12 @@ export class TestNode {
     return this.worker !== undefined;
   }
 
+  /** For a validator of a chain, the `host:port` under which the others list it. It is known before the node has started. */
+  get chainAddress(): string | undefined {
+    const port = this.options.flags["ethereumPeerPort"];
+    return typeof port === "string" ? `127.0.0.1:${port}` : undefined;
+  }
+
   get isPaused(): boolean {
     return Atomics.load(this.gate, 0) === 1;
   }

@@ -15,6 +15,7 @@ export { openSslCipher } from "./cipher-names.ts";
 export { connectFault } from "./connect-faults.ts";
 export { connectionDescriptors, lendDescriptors, openFilesLimit, useLentDescriptors } from "./descriptors.ts";
 export { type Decode, FramedConnection, type FramedOptions, type FrameReader } from "./framed-connection.ts";
+export { freePort } from "./free-port.ts";
 export { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
 export { hasMoreValues } from "./json-values.ts";
 export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";

@@ -66,7 +66,7 @@ export interface ServiceHost {
 /** The part of {@link ServiceHost} that is available to a service in a worker thread. */
 export interface ThreadHost extends Pick<
   ServiceHost,
-  "logger" | "listenAt" | "tls" | "members" | "founders" | "dataDir" | "group" | "version" | "fail"
+  "logger" | "listenAt" | "tls" | "members" | "dataDir" | "group" | "version" | "fail"
 > {
   readonly node: ServiceNode;
 }
@@ -77,7 +77,17 @@ export interface ThreadHost extends Pick<
  */
 export type ThreadService = Pick<
   PreparedService,
-  "listen" | "close" | "stats" | "stall" | "linkProblems" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
+  | "listen"
+  | "close"
+  | "stats"
+  | "stall"
+  | "linkProblems"
+  | "separate"
+  | "size"
+  | "routes"
+  | "upgrades"
+  | "operations"
+  | "openBackup"
 >;
 
 /** A consistent copy of the data that a service keeps outside of the replicated logs. */
@@ -138,6 +148,8 @@ export interface PreparedService {
   readonly stall?: () => string;
   /** Only for a service with connections of its own to other nodes. Returns why each missing one is down, by node. */
   readonly linkProblems?: () => Readonly<Record<string, string>>;
+  /** For tests of such a service: cuts it off from the nodes at exactly these addresses, each a `host:port`. */
+  readonly separate?: (addresses: readonly string[]) => Promise<void> | void;
   /**
    * Returns, for each group, the alarms that make this node reject writes, such as `NOSPACE`. An alarm fails `/health`,
    * but the node still votes and membership changes still work.

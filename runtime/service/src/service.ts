@@ -47,13 +47,7 @@ export interface Service<S = object> {
    * Returns the settings that can never change after the cluster is founded, by flag name. A member with different
    * values is rejected.
    */
-  readonly fixedSettings?: (settings: S, founderCount: number) => Readonly<Record<string, string>>;
-  /**
-   * Whether the service replicates its data by a protocol of its own, as a blockchain does. The cluster's membership is
-   * stored in its replicated logs. So if no other service has such a log, the node runs an extra one that holds only
-   * the member list.
-   */
-  readonly needsMemberList?: (settings: S, founderCount: number) => boolean;
+  readonly fixedSettings?: (settings: S) => Readonly<Record<string, string>>;
   /**
    * Names of the settings that restrict clients' access when they are non-empty. Once a node has run with such a
    * setting, it refuses to start without it.

@@ -5,18 +5,16 @@
 
 import { readFileSync } from "node:fs";
 
-import { isLoopback } from "@quorate/net";
 import type { ThreadHost, ThreadService } from "@quorate/service";
 import { packageFault } from "@quorate/service/optional-packages";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";
-import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { readKeyFile } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
 import { hasNativeRecovery } from "./execution/signatures.ts";
-import { type ChainPlan, chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
+import { type ChainPlan, chainPlanOf, fixedSettings, isByzantine } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
@@ -26,14 +24,8 @@ import { chainDirectory, type Founding } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
 
-/**
- * On one machine, the validators' keys are derived from this text and their names. The cluster's token must play no
- * part, because a restore may change it, and the restored chain still needs the same validators.
- */
-const KEY_SEED = "quorate";
-
 export function prepare(host: ThreadHost, given: EthereumSettings): ThreadService | Promise<ThreadService> {
-  const plan = chainPlanOf(given, host.founders.length);
+  const plan = chainPlanOf(given);
   const { kind, validators } = plan;
   const settings = { ...given, validators };
   const reason = peeringFault(settings, plan);
@@ -52,17 +44,15 @@ function peeringFault(
   { peers, acceptFollowers, validatorKeyFile, followerKeyFile }: EthereumSettings,
   plan: ChainPlan,
 ): string | undefined {
-  if (peers.length > 0 && plan.validators.length === 0) {
-    return "--peers needs the --validators of the chain: a node with --accept-followers logs them at its start";
+  if (plan.validators.length === 0 && (peers.length > 0 || plan.kind !== "dev")) {
+    return "this chain needs its --validators, which a node with --accept-followers logs at its start; for a new chain on one machine, use quorate up";
   }
   const namesKeys = peers.some(({ key }) => key !== undefined);
-  if (namesKeys && !isConsortium(plan)) {
-    return `the nodes of a ${plan.kind} chain prove no keys: list them in --peers as HOST:PORT`;
-  }
-  if (peers.length > 0 && !namesKeys && isConsortium(plan) && validatorKeyFile !== "") {
+  const isGuarded = isByzantine(plan.kind) && validatorKeyFile !== "";
+  if (peers.length > 0 && !namesKeys && isGuarded) {
     return "a validator must know the other validators' keys: list them in --peers as 0xVALIDATOR@HOST:PORT";
   }
-  if (acceptFollowers && isConsortium(plan) && validatorKeyFile !== "") {
+  if (acceptFollowers && isGuarded) {
     return "a consortium's validator accepts only validators and its --peers: move --accept-followers to a follower that has a --follower-key-file, and list that follower in --peers as 0xFOLLOWER@HOST:PORT";
   }
   if (followerKeyFile !== "" && (validatorKeyFile !== "" || !namesKeys)) {
@@ -109,20 +99,11 @@ async function prepareNetwork(
   plan: ChainPlan,
   kind: EngineKind,
 ): Promise<ThreadService> {
-  const { node, members, founders, listenAt, tls, dataDir, group } = host;
+  const { node, members, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators, peers: listed, acceptFollowers: acceptsFollowers } = settings;
-  const isDerived = validators.length === 0;
-  if (isDerived && !isLoopback(listenAt("ethereum").host)) {
-    const reason =
-      "an Ethereum chain that other machines can reach needs --validators and --validator-key-file: " +
-      "without them, everybody can compute the keys that sign blocks";
-    throw new ServerError({ code: "settings", reason });
-  }
-  for (const warning of warningsOf(settings, plan, founders.includes(node.name))) host.logger.warn(warning);
+  for (const warning of warningsOf(settings, plan)) host.logger.warn(warning);
   const own = members.find(({ name }) => name === node.name) ?? listenAt("ethereum");
-  const consortium = isConsortium(plan) ? { dataDir, founders: validators } : undefined;
-  const isIndependent = consortium !== undefined || listed.length > 0;
-  const peering = { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, consortium };
+  const founding = { dataDir, founders: validators };
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
@@ -134,15 +115,11 @@ async function prepareNetwork(
     stateHistory: historyOf(settings),
     trusted: trustedOf(settings),
     senders: sendersOf(settings),
-    validators: isDerived ? founders.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
-    key:
-      isDerived && founders.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings, "validator"),
+    validators,
+    key: await keyOf(settings, "validator"),
     followerKey: await keyOf(settings, "follower"),
-    peering: isIndependent || acceptsFollowers ? peering : undefined,
-    isNewcomer: () => {
-      if (isIndependent || !founders.includes(node.name)) return true;
-      return node.hasFirstDisk === undefined ? undefined : !node.hasFirstDisk;
-    },
+    peering: { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, founding },
+    isNewcomer: true,
     origins,
     tls,
     version: `quorate/${host.version}`,
@@ -155,9 +132,8 @@ async function prepareNetwork(
 function warningsOf(
   { validators, validatorKeyFile, peers }: EthereumSettings,
   { genesis: { gasLimit = 0n } }: ChainPlan,
-  isFounder: boolean,
 ): readonly string[] {
-  const lacksKey = isFounder && validators.length > 0 && validatorKeyFile === "" && peers.length === 0;
+  const lacksKey = validatorKeyFile === "" && peers.length === 0;
   return [
     lacksKey &&
       `this node signs no Ethereum blocks, because it has no --validator-key-file; the chain needs the keys of ${validators.join(", ")}`,
@@ -166,12 +142,8 @@ function warningsOf(
   ].filter((warning) => warning !== false);
 }
 
-function networkService(
-  chain: NetworkNode,
-  { listenAt, founders }: ThreadHost,
-  settings: EthereumSettings,
-): ThreadService {
-  const founding = foundingOf(settings, founders.length);
+function networkService(chain: NetworkNode, { listenAt }: ThreadHost, settings: EthereumSettings): ThreadService {
+  const founding = foundingOf(settings);
   const service = {
     listen: async () => {
       const ethereum = await chain.listen(listenAt("ethereum"));
@@ -180,6 +152,7 @@ function networkService(
     close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
     linkProblems: () => chain.linkProblems,
+    separate: (peers: readonly string[]) => chain.separate(peers),
     stall: () => {
       const fault = chain.fault || chain.lag;
       if (fault !== "") return fault;
@@ -201,14 +174,14 @@ function networkService(
 }
 
 /** Collects the settings that a restored node must be given again. */
-function foundingOf(settings: EthereumSettings, founderCount: number): Founding {
-  const flags = Object.entries(fixedSettings(settings, founderCount)).flatMap(([flag, value]) => {
+function foundingOf(settings: EthereumSettings): Founding {
+  const flags = Object.entries(fixedSettings(settings)).flatMap(([flag, value]) => {
     if (flag === "--genesis-file") return settings.genesisFile === "" ? [] : `${flag} FILE`;
     if (value === "" || value === "false") return [];
     return value === "true" ? flag : `${flag} ${value}`;
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
-  return { flags: flags.join(" "), genesisFile, isConsortium: isConsortium(chainPlanOf(settings, founderCount)) };
+  return { flags: flags.join(" "), genesisFile, isConsortium: isByzantine(chainPlanOf(settings).kind) };
 }
 
 function trustedOf({ trustedBlock }: EthereumSettings): TrustedBlock | undefined {

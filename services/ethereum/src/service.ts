@@ -1,28 +1,25 @@
 import type { Service } from "@quorate/service";
 import { packageFault } from "@quorate/service/optional-packages";
+import { ServerError } from "@quorate/service/settings";
 
-import { chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
+import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
+import type { localChain } from "./local-chain.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
 
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {
   name: "ethereum",
-  // The consensus engine uses this group id. The transaction gossip and the downloads of new nodes use the next two.
+  // The consensus engine uses this group id. The transaction gossip uses the next one.
   groupId: 30,
-  groupCount: 3,
+  groupCount: 2,
   engines: [],
   ports: [
     { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
-    {
-      name: "ethereum-peer",
-      offset: 4,
-      description: "Ethereum nodes outside the cluster: a consortium's validators, and followers",
-    },
+    { name: "ethereum-peer", offset: 4, description: "other nodes of the Ethereum chain" },
   ],
   settings,
   hasThread: true,
   fixedSettings,
-  needsMemberList: (given, founderCount) => chainPlanOf(given, founderCount).kind !== "dev",
   packages: [
     "@ethereumjs/block",
     "@ethereumjs/common",
@@ -35,17 +32,33 @@ export const ethereum: Service<EthereumSettings> = {
     "@ethereumjs/vm",
     "classic-level",
   ],
-  isForOneNode: ({ chain }) => chain === "dev",
-  independence: (given) => {
-    if (isConsortium(chainPlanOf(given, 1))) return "a node of a bft or proof-of-stake chain with --validators";
-    return given.peers.length > 0 ? "a node with --peers" : undefined;
-  },
+  isForOneNode: (given) => chainPlanOf(given).kind === "dev",
+  independence: (given) => (chainPlanOf(given).kind === "dev" ? undefined : "a node of a chain with validators"),
   load: () => import("./prepare.ts"),
 };
 
 /** Says why Ethereum's code cannot be loaded with the packages that are installed, or undefined if it can. */
 export function ethereumPackageFault(): string | undefined {
   return packageFault(ethereum.packages!);
+}
+
+/**
+ * Whether `quorate up` or a test cluster, when asked for this many nodes with these settings, has to make up the chain's
+ * validators.
+ */
+export function lacksValidators(given: EthereumSettings, nodes: number): boolean {
+  const { kind, validators } = chainPlanOf(given);
+  return validators.length === 0 && given.chain !== "dev" && (kind !== "dev" || nodes > 1);
+}
+
+/**
+ * Loads the function that sets up such a chain.
+ * @throws ServerError if Ethereum's optional packages are missing.
+ */
+export async function loadLocalChain(): Promise<typeof localChain> {
+  const fault = ethereumPackageFault();
+  if (fault === undefined) return (await import("./local-chain.ts")).localChain;
+  throw new ServerError({ code: "settings", reason: `ethereum needs other packages: ${fault}` });
 }
 
 export { STALLED_SECONDS } from "./settings.ts";

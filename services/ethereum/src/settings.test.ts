@@ -3,8 +3,8 @@ import { test } from "node:test";
 
 import { chainKindOf } from "./settings.ts";
 
-test("a single founder with validators, as after recover, serves no chain for development", () => {
-  assert.equal(chainKindOf({ chain: "", validators: [] }, 1), "dev");
-  assert.equal(chainKindOf({ chain: "", validators: ["0x01"] }, 1), "proof-of-authority");
-  assert.equal(chainKindOf({ chain: "", validators: [] }, 3), "proof-of-authority");
+test("a node with validators serves no chain for development, unless it is told to", () => {
+  assert.equal(chainKindOf({ chain: "", validators: [] }), "dev");
+  assert.equal(chainKindOf({ chain: "", validators: ["0x01"] }), "proof-of-authority");
+  assert.equal(chainKindOf({ chain: "dev", validators: ["0x01"] }), "dev");
 });

@@ -27,12 +27,9 @@ export interface EthereumSettings {
   readonly codeSizeLimit: number | "";
   readonly freeGas: boolean;
   readonly ethereumOrigins: "*" | readonly string[];
-  /**
-   * The addresses of the initial validators. If the list is empty, they are derived from the names of the cluster's
-   * founding nodes.
-   */
+  /** The addresses of the initial validators. Every chain but a development chain needs them. */
   readonly validators: readonly string[];
-  /** The nodes to connect to, for a node that belongs to no cluster. */
+  /** The nodes to connect to. */
   readonly peers: readonly ListedPeer[];
   readonly acceptFollowers: boolean;
   /** A recent block as `HEIGHT:HASH`, or "". */
@@ -51,7 +48,7 @@ export const settings: SettingTable<EthereumSettings> = {
   chain: {
     argument: "<kind>",
     description:
-      "kind of the Ethereum chain: dev (for tests; default of a single node), bft (recommended for a consortium), proof-of-authority, proof-of-stake or proof-of-work",
+      "kind of the Ethereum chain: dev (for tests; default without --validators), bft (recommended for a consortium), proof-of-authority, proof-of-stake or proof-of-work",
     ...oneOf(CHAINS),
     fallback: "",
   },
@@ -117,7 +114,7 @@ export const settings: SettingTable<EthereumSettings> = {
   peers: {
     argument: "<nodes>",
     description:
-      "nodes of the Ethereum chain that a consortium's validator or a follower connects to: [0xADDRESS@]HOST:PORT,… with their ethereum-peer ports",
+      "nodes of the Ethereum chain that this node connects to: [0xADDRESS@]HOST:PORT,… with their ethereum-peer ports",
     ...parsedText("a comma-separated list of different HOST:PORT or 0xADDRESS@HOST:PORT", parsePeers),
     fallback: [],
     isPerNode: true,
@@ -149,23 +146,16 @@ export const settings: SettingTable<EthereumSettings> = {
     isPerNode: true,
   },
   validatorPasswordFile: { ...file("file with the password of --validator-key-file"), isPerNode: true },
-  followerKeyFile: { ...file("the key by which a consortium's validator lists this follower"), isPerNode: true },
+  followerKeyFile: { ...file("the key by which a validator lists this follower"), isPerNode: true },
   followerPasswordFile: { ...file("file with the password of --follower-key-file"), isPerNode: true },
 };
 
-/**
- * Returns the kind of chain to run. The default is a development chain if the cluster was founded by a single node and
- * `--validators` is not set. Otherwise it is proof of authority.
- *
- * The check of `--validators` protects a cluster that was recovered from one surviving node, and so has a single
- * founder too. Its real chain must not become a development chain, on which clients can set balances.
- */
-export function chainKindOf(
-  { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,
-  founderCount: number,
-): (typeof CHAINS)[number] {
-  if (chain !== "") return chain;
-  return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
+/** Returns the kind of chain to run. The default is a development chain, or proof of authority if there are validators. */
+export function chainKindOf({
+  chain,
+  validators,
+}: Pick<EthereumSettings, "chain" | "validators">): (typeof CHAINS)[number] {
+  return chain || (validators.length === 0 ? "dev" : "proof-of-authority");
 }
 
 /** A chain counts as stalled if its next block has been due for this long. */

@@ -44,7 +44,7 @@ const RESTARTS = new Set([5, 15, 55, 95]);
 /** A member keeps two old copies of its data, so the second ten periods must already have the third replacement. */
 const REPLACEMENTS = new Set([3, 7, 17, 57, 97]);
 /** The short log makes checkpoints frequent, and the long election timeout keeps the leader on a busy machine. */
-const FLAGS = ["--checkpoint-bytes", "65536", "--election-ms", "2000", "--rejoin"];
+const FLAGS = ["--checkpoint-bytes", "65536", "--election-ms", "2000"];
 
 /**
  * A node reuses its buffers for messages and records, and each keeps the size of its largest burst. That burst depends
@@ -58,9 +58,13 @@ type Peaks = Map<string, number>;
 
 export function age(t: TestContext, subject: Subject): Promise<void> {
   return withCluster(
-    { ...subject, flags: [...FLAGS, ...(subject.flags ?? [])], hasMemoryProbes: true },
+    {
+      ...subject,
+      flags: [...FLAGS, ...(subject.isIndependent === true ? [] : ["--rejoin"]), ...(subject.flags ?? [])],
+      hasMemoryProbes: true,
+    },
     async (cluster) => {
-      const veteran = await cluster.leader();
+      const veteran = cluster.isIndependent ? "n1" : await cluster.leader();
       const [restarted, replaced] = cluster.others(veteran);
       const workload = await subject.begin(cluster, veteran);
       const [early, late]: readonly [Peaks, Peaks] = [new Map(), new Map()];
@@ -118,6 +122,7 @@ async function replaceDisk(cluster: Cluster, name: NodeName, period: number): Pr
   fs.copyFileSync(path.join(aside, "FORMAT"), path.join(dataDir, "FORMAT"));
   cluster.launch(name);
   await cluster.process(name).until(`${name} serves`, async () => (await cluster.status(name)).healthy, CATCH_UP_MS);
+  if (cluster.isIndependent) return fs.rmSync(aside, { recursive: true });
   await cluster.takesPart(name, "voters");
   await until(`${name} keeps only two old copies`, () => fs.readdirSync(dataDir).filter(isSetAside).length <= 2);
 }

@@ -3,12 +3,12 @@ import { test } from "node:test";
 
 import { type TransactionRequest, Wallet } from "ethers";
 
+import { chainBy } from "@quorate/testkit/chain";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
 
 import { keyOf, RECIPIENT } from "../ethereum/client-sessions.ts";
 import { ObservedChain } from "../ethereum/observed-chain.ts";
-import { validatorFlags } from "../soak/chain.ts";
 import { age, STEPS, type Workload } from "./aging.ts";
 
 /** The code of a constructor that writes the contract's address into 600 storage slots. */
@@ -46,6 +46,5 @@ test("an Ethereum node's memory does not grow", (t) => {
     };
     return { step };
   };
-  const flagsOf = (name: NodeName, { directory }: Cluster): readonly string[] => validatorFlags(name, directory);
-  return age(t, { services: "ethereum", flagsOf, begin, isDiskExempt: true, hasNoClient: true });
+  return age(t, { ...chainBy("proof-of-authority"), begin, isDiskExempt: true, hasNoClient: true });
 });

@@ -2,6 +2,7 @@
 
 import { test } from "node:test";
 
+import { chainBy } from "@quorate/testkit/chain";
 import { withCluster } from "@quorate/testkit/cluster";
 import { ethersSession, keyOf, pay, viemSession } from "./client-sessions.ts";
 import { HardhatProject } from "./hardhat-project.ts";
@@ -21,9 +22,8 @@ export function testChain(kind: string, confirmations: number): void {
     const project = new HardhatProject(t);
     const token = await project.compileToken();
     // The test counts blocks while a node is down, so the chain must grow without transactions too.
-    const flags = ["--chain", kind, ...(kind === "proof-of-work" ? [] : ["--empty-block-period", "1"])];
-    const options = { names: NAMES, services: "etcd,ethereum", flags };
-    await withCluster(options, async (cluster) => {
+    const flags = kind === "proof-of-work" ? [] : ["--empty-block-period", "1"];
+    await withCluster(chainBy(kind, { names: NAMES, flags }), async (cluster) => {
       const chain = new ObservedChain(cluster);
       const url = chain.url("n1");
       const place = { urls: [url], confirmations };

@@ -55,7 +55,7 @@ async function included(client: ReturnType<typeof connect>, hash: Hex, confirmat
 /** Sends a transaction, by default a payment, and does not wait for its block. */
 export function send(
   sender: Pick<Application, "urls" | "key">,
-  transaction: { readonly to: Hex; readonly data?: Hex; readonly gas?: bigint } = PAYMENT,
+  transaction: { readonly to: Hex | null; readonly data?: Hex; readonly gas?: bigint } = PAYMENT,
 ): Promise<Hex> {
   return connect(sender).sendTransaction(transaction);
 }

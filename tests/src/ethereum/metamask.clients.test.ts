@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 
 import { DEVELOPMENT_KEYS } from "@quorate/ethereum";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { chainBy } from "@quorate/testkit/chain";
 import { withCluster } from "@quorate/testkit/cluster";
 import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
 import { DEADLINE_MS, until } from "@quorate/testkit/wait";
@@ -59,8 +60,8 @@ test(
       page.evaluate(`wallet.${name}(...${JSON.stringify(args)})`);
     const names = ["n1", "n2", "n3", "n4"] as const;
     // The test counts blocks while a node is down, so the chain must grow without transactions too.
-    const flags = ["--chain", "proof-of-stake", "--empty-block-period", "1"];
-    await withCluster({ names, services: "etcd,ethereum", flags }, async (cluster) => {
+    const flags = ["--empty-block-period", "1"];
+    await withCluster(chainBy("proof-of-stake", { names, flags }), async (cluster) => {
       const chain = new ObservedChain(cluster);
       const network = await call("addNetwork", chain.url("n1"));
       assert.deepEqual(network, { chainId: "0x7a69", status: "available", EIPS: { 1559: true } });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { chainBy } from "@quorate/testkit/chain";
 import { type Cluster, withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
 import { erc20Abi as abi, type Hex, numberToHex, type PublicClient } from "viem";
@@ -18,7 +19,7 @@ const DEADLINE_MS = 200_000;
 
 export function testTools(kind: string): void {
   void test(`Solidity tools use a chain by ${kind} while a validator is killed`, (t) => {
-    return withCluster({ services: "etcd,ethereum", flags: ["--chain", kind] }, async (cluster) => {
+    return withCluster(chainBy(kind), async (cluster) => {
       const chain = new ObservedChain(cluster);
       await Promise.all([
         useFoundry(new SolidityProject(t, keyOf(0)), chain),

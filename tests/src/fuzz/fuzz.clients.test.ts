@@ -9,6 +9,7 @@ import fs from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { chainBy } from "@quorate/testkit/chain";
 import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { SerfCluster } from "@quorate/testkit/peers/serf";
 
@@ -48,8 +49,26 @@ const KEY = Buffer.alloc(32, 7);
 for (const isSecured of [false, true]) {
   const name = isSecured ? "a secured" : "an open";
   test(`the nodes of ${name} cluster survive ${SECONDS / 2} s of arbitrary input on every port`, async (t) => {
-    await withCluster({ tls: isSecured, services: "all" }, (cluster) => fuzz(t, cluster));
+    await withCluster({ tls: isSecured, services: "etcd,zookeeper,chubby,documents" }, (cluster) => fuzz(t, cluster));
   });
+
+  test(`the validators of ${name} chain survive ${SECONDS / 10} s of arbitrary input on their ports`, (t) =>
+    withCluster(chainBy("proof-of-authority", { tls: isSecured }), async (cluster) => {
+      const { security, host } = cluster;
+      const tls = security && { ...security.authority.issue({ names: ["client"] }), ca: security.authority.pem };
+      const [fuzzer, session] = [new Fuzzer(), oneOf(ethereumSessions())];
+      const ports = NAMES.flatMap((node) => [cluster.base(node) + 4, cluster.base(node) + 7]);
+      for (const [i, port] of ports.entries()) {
+        fuzzer.attack({ name: String(port), host, port, protocol: "tcp", tls, session }, new Random(SEED).fork(i));
+      }
+      try {
+        const memory = await watch(cluster, (SECONDS / 10) * 1000, Infinity);
+        t.diagnostic(`connections: ${[...fuzzer.sent.values()].join(", ")}; memory: at most ${memory} MB`);
+      } finally {
+        await fuzzer.stop();
+      }
+      await cluster.serving(...NAMES);
+    }));
 
   test(`${name} Serf agent survives ${SECONDS / 10} s of arbitrary input on every port`, (t) =>
     SerfCluster.with(async (cluster) => {
@@ -154,7 +173,6 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
   const client = security && identity("client");
   const etcd = await etcdSessions();
   const services = serviceSessions();
-  const ethereum = ethereumSessions();
   const member = new HostileMember(cluster, SEED, { sendsLog: false });
   return NAMES.flatMap((name): readonly Target[] => {
     const from = cluster.others(name)[0]!;
@@ -167,7 +185,6 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
       { ...at(1, "peers"), tls: security && identity(from), session: (random) => member.session(random, from, name) },
       { ...at(2, "etcd"), tls: client, session: oneOf(etcd) },
       { ...at(3, "zookeeper"), session: oneOf(zookeeperSessions()) },
-      { ...at(7, "ethereum"), tls: client, session: oneOf(ethereum) },
       { ...at(9, "dns"), protocol: "udp", session: oneOf(nameQueries()) },
     ];
     if (security) targets.push({ ...at(8, "zookeeper over TLS"), tls: client, session: oneOf(zookeeperSessions()) });

@@ -8,9 +8,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { chainBy } from "@quorate/testkit/chain";
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { manyMaps, storeUpdate } from "@quorate/testkit/large-document";
-import { quorate } from "@quorate/testkit/node-process";
 import { callPairings } from "@quorate/testkit/pairings";
 import { until } from "@quorate/testkit/wait";
 import { ObservedChain } from "../ethereum/observed-chain.ts";
@@ -85,28 +85,21 @@ test("a service that exceeds its heap is reported and restarted, and etcd serves
     await put(cluster, "n1");
   }));
 
-test("a chain that cannot be opened is reported with a remedy, and etcd serves", () =>
-  withCluster({ services: "etcd,ethereum", flags: ["--empty-block-period", "1"] }, async (cluster) => {
+test("a chain that cannot be opened is reported with a remedy", () =>
+  withCluster(chainBy("proof-of-authority", { flags: ["--empty-block-period", "1"] }), async (cluster) => {
     const chain = new ObservedChain(cluster);
     await chain.grows("n3", 2n);
     await cluster.kill("n3");
-    const [own, other] = [cluster.dataDir("n3"), cluster.dataDir("n2")].map((directory) => {
-      return path.join(directory, "ethereum");
-    }) as [string, string];
+    const own = path.join(cluster.dataDir("n3"), "ethereum");
     const manifest = fs.readdirSync(own).find((file) => file.startsWith("MANIFEST"))!;
     fs.truncateSync(path.join(own, manifest));
-    await cluster.start("n3");
-    await put(cluster, "n3");
-    assert.match(await get(cluster, "n3", "/health"), /"false".*ethereum has failed: the chain in/);
-    assert.match(await get(cluster, "n3", "/metrics"), /service_up\{service="ethereum"\} 0$/m);
-    const { stdout } = await quorate("status", ...cluster.endpointsFor("status"));
-    assert.match(stdout, /^etcd works: .* 3 of 3 voters/m);
-    assert.match(stdout, /^ethereum has failed on n3: .* a copy from another member/m);
+    const damaged = cluster.launch("n3");
+    await damaged.until("it says what to do", () =>
+      /the chain in .* move the whole data directory away/.test(cluster.log("n3")),
+    );
 
-    await cluster.kill("n2");
-    fs.cpSync(other, `${own}.copy`, { recursive: true });
-    fs.renameSync(own, `${own}.damaged`);
-    fs.renameSync(`${own}.copy`, own);
-    await until("n3 serves the chain", async () => /"true"/.test(await get(cluster, "n3", "/health")));
+    await cluster.kill("n3");
+    fs.renameSync(cluster.dataDir("n3"), `${cluster.dataDir("n3")}.damaged`);
+    await cluster.start("n3");
     await chain.grows("n3", 2n);
   }));

@@ -46,10 +46,9 @@ test("recover and restore are refused while the cluster works, and name what wou
     assert.equal((await quorate(...recover, "--force")).status, 0);
   }));
 
-test("a member is not removed if a chain would stop without it", () =>
-  withCluster({ services: "etcd,ethereum", flags: ["--chain", "proof-of-stake"] }, async (cluster) => {
+test("a dry run of a removal says how many more members may fail", () =>
+  withCluster({ services: "etcd" }, async (cluster) => {
     const remove = ["members", "remove", "n3", "--dry-run", ...cluster.endpointsFor("members")];
-    await refused(remove, /without n3 the chain of ethereum would stop/);
     await cluster.kill("n3");
     await cluster.serving("n1", "n2");
     const { stdout } = await cluster.process("n1").until("a dry run passes", async () => {

@@ -10,15 +10,13 @@ import type { Flags } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 import { until } from "@quorate/testkit/wait";
 
-const USUAL: Flags = { "--services": "etcd,ethereum" };
+const USUAL: Flags = { "--services": "etcd" };
 
 const SLIPS: readonly (readonly [Flags, RegExp])[] = [
-  [{ "--chain-id": "5" }, /--chain-id is 31337 on n[12], but 5 on n3/],
-  [{ "--hardfork": "prague" }, /--hardfork is osaka on n[12], but prague on n3/],
   [{ "--consensus": "etcd=paxos" }, /--consensus for etcd is raft on n[12], but paxos on n3/],
 ];
 
-test("a founder with another chain or engine stops and names the setting", () =>
+test("a founder with another engine stops and names the setting", () =>
   withServers(new Cluster({ engine: "raft" }), async (cluster) => {
     for (const name of cluster.others("n3")) await cluster.launch(name, USUAL).serves("http");
     for (const [slip, line] of SLIPS) {

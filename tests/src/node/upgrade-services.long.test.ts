@@ -1,6 +1,7 @@
 /**
  * Checks that the services other than etcd can use data from an earlier release. `tests/data/make-services.sh` wrote
- * that data. It may also hold the groups of the transaction service that earlier builds had, which the nodes ignore.
+ * that data. It may also hold the groups of a transaction service and of a chain, which earlier builds
+ * ran in a cluster. The nodes ignore those.
  */
 
 import assert from "node:assert/strict";
@@ -8,10 +9,8 @@ import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
 import zookeeper from "node-zookeeper-client";
-import { createPublicClient, http } from "viem";
 
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { keyOf, send } from "../ethereum/client-sessions.ts";
 import { unpack } from "./earlier-data.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until, within } from "@quorate/testkit/wait";
@@ -60,25 +59,13 @@ async function checkDocument(cluster: Cluster, name: NodeName): Promise<void> {
   assert.equal(stdout, "checkpoint\nlog\n", stderr);
 }
 
-async function checkChain(cluster: Cluster, name: NodeName): Promise<void> {
-  const url = `http://${cluster.host}:${cluster.base(name) + 7}`;
-  const transport = http(url);
-  const client = createPublicClient({ transport, cacheTime: 0 });
-  const height = await client.getBlockNumber();
-  // An idle chain would take minutes to grow.
-  await send({ urls: [url], key: keyOf(NAMES.findIndex((each) => each === name) + 1) });
-  await until("the chain grows", async () => (await client.getBlockNumber()) > height);
-  assert.equal(await client.getBalance({ address: `0x${"11".repeat(20)}` }), 2n);
-}
-
 test("the services start with the checkpoints and logs of an earlier release, and keep their data", () => {
-  const options = { services: "etcd,zookeeper,chubby,documents,ethereum", prepare: unpack("earlier-services") };
+  const options = { services: "etcd,zookeeper,chubby,documents", prepare: unpack("earlier-services") };
   return withCluster(options, async (cluster) => {
     const endpoints = NAMES.map((name) => cluster.http(name));
     for (const name of NAMES) {
       await checkZooKeeper(cluster, name);
       await checkDocument(cluster, name);
-      await checkChain(cluster, name);
     }
     await checkLockService(endpoints);
   });

@@ -8,7 +8,6 @@ import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 import { create } from "../../../services/zookeeper/dist/state/requests.fixture.js";
-import { ObservedChain } from "../ethereum/observed-chain.ts";
 
 const HOUR_MS = 3_600_000;
 const EXISTS = 3;
@@ -60,20 +59,5 @@ test("a member that starts with a wrong clock is named, and changes neither the 
     assert.match(metrics, /^quorate_clock_offset_seconds\{member="n3"\} 3[56]\d\d/m);
     cluster.setClock("n3", 0);
     await until(() => cluster.log("n1").includes("the clock of n3 agrees with the others again"));
-  });
-});
-
-test("a chain that needs a validator goes on while its clock is ahead, also after a restart with it", () => {
-  const prepare = (cluster: Cluster): void => cluster.setClock("n3", 0);
-  const flags = ["--chain", "proof-of-authority", "--empty-block-period", "1"];
-  return withCluster({ services: "etcd,ethereum", flags, prepare }, async (cluster) => {
-    const chain = new ObservedChain(cluster);
-    await cluster.kill("n1");
-    cluster.setClock("n3", HOUR_MS);
-    // Wait for seven blocks, because the chain's engine only receives the time every five seconds.
-    await chain.grows("n2", 7n);
-    await cluster.kill("n3");
-    await cluster.start("n3");
-    await chain.grows("n2", 3n);
   });
 });

@@ -4,31 +4,16 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { Hex } from "viem";
 import * as Y from "yjs";
 
 import { NAMES } from "@quorate/testkit/cluster";
 import { COMMAND } from "@quorate/testkit/node-process";
 import { Program } from "@quorate/testkit/programs";
 import { connect } from "quorate";
-import { keyOf, send } from "../ethereum/client-sessions.ts";
 import { operate } from "./documents.ts";
 import { type Fault, operatorVariables, PATIENCE_MS, patiently, TXN_OPS } from "./workload.ts";
 
 const HOUR_MS = 3_600_000;
-
-/** The contract that checks pairings on alt_bn128 (EIP-197), and the generators of both groups as its input. */
-const PAIRING = "0x0000000000000000000000000000000000000008";
-const PAIR = [
-  "1",
-  "2",
-  "198e9393920d483a7260bfb731fb5d25f1aa493335a9e71297e485b7aef312c2",
-  "1800deef121f1e76426a00665e5c4479674322d4f75edadd46debd5cd992f6ed",
-  "090689d0585ff075ec9e99ad690c3395bc4b313370b38ef355acdadcd122975b",
-  "12c85ea5db8c6deb4aab71808dcb408fe3d1e7690c43d37b4ce6cc0166fa7daa",
-]
-  .map((word) => word.padStart(64, "0"))
-  .join("");
 
 export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
   async kill({ cluster, victim, scale }) {
@@ -78,16 +63,6 @@ export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
     disk.freeze();
     await pause(20_000 * scale);
     disk.thaw();
-  },
-
-  async "heavy-calls"({ chain, victim, scale, note }) {
-    const pairs = (count: number): Hex => `0x${PAIR.repeat(count * scale)}`;
-    const client = chain.client(victim);
-    await client.call({ to: PAIRING, data: pairs(100) }).catch(() => note("heavy call failed"));
-    const sender = { urls: [chain.url(victim)], key: keyOf(NAMES.length) };
-    await send(sender, { to: PAIRING, data: pairs(400), gas: 16_000_000n })
-      .then((hash) => client.waitForTransactionReceipt({ hash, pollingInterval: 500 }))
-      .catch(() => note("heavy transaction failed"));
   },
 
   async "large-document"({ cluster, name: round, scale, note }) {

@@ -90,8 +90,6 @@ export async function growFromOneNode(cluster: Cluster): Promise<void> {
       const { groups } = await cluster.status(name);
       if (!groups.every(({ voters }) => voters.includes(name))) throw new Error("it does not vote everywhere");
     });
-    // A validator that joins cannot know that its key has never signed, and no other validator could show it.
-    await command("chain", "resume", "--endpoints", cluster.http(name));
   }
   await command("members", "remove", founder, ...cluster.endpointsFor("members"));
   await cluster.process(founder).ended(PATIENCE_MS);

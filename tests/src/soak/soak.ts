@@ -1,5 +1,5 @@
 /**
- * The soak test runs three node processes with all services under a light load, and injects one fault after another.
+ * The soak test runs three node processes with all services of a cluster under a light load, and injects one fault after another.
  * Each round injects every fault once and uses fresh clients with their own data. A round's histories are checked at
  * its end and then discarded, so memory does not grow with the test's duration.
  */
@@ -15,9 +15,7 @@ import { Cluster, NAMES, type NodeName } from "@quorate/testkit/cluster";
 import type { Hosts } from "@quorate/testkit/hosts";
 import { withServers } from "@quorate/testkit/servers";
 import { within } from "@quorate/testkit/wait";
-import { ObservedChain } from "../ethereum/observed-chain.ts";
 import { type FreezableDisk, mountFreezable } from "../node/disk.ts";
-import { payments, validatorFlags } from "./chain.ts";
 import { DISK_FAULTS } from "./disk-faults.ts";
 import { documents } from "./documents.ts";
 import { PROCESS_FAULTS } from "./faults.ts";
@@ -73,7 +71,13 @@ const DISK_BYTES = 4 * 2 ** 30;
  */
 export function soak(options: SoakOptions): Promise<string> {
   const { hosts } = options;
-  const cluster = new Cluster({ services: "all", flags: FLAGS, flagsOf, hosts, proxied: !hosts });
+  const cluster = new Cluster({
+    services: "etcd,zookeeper,chubby,documents",
+    flags: FLAGS,
+    flagsOf,
+    hosts,
+    proxied: !hosts,
+  });
   return withServers(cluster, async () => {
     const { host, directory } = cluster;
     if (hosts === undefined) {
@@ -98,9 +102,8 @@ export function soak(options: SoakOptions): Promise<string> {
 }
 
 /** The settings of each member, including those that join later. */
-function flagsOf(name: NodeName, { directory }: Cluster): readonly string[] {
+function flagsOf(): readonly string[] {
   return [
-    validatorFlags(name, directory),
     ["--max-txn-ops", String(TXN_OPS)],
     // Twice the defaults, so that a busy machine does not spend its time on elections.
     ["--election-ms", "1000", "--heartbeat-ms", "200"],
@@ -111,7 +114,6 @@ class Soak {
   private readonly cluster: Cluster;
   private readonly disk: FreezableDisk | undefined;
   private readonly options: SoakOptions;
-  private readonly chain: ObservedChain;
   private readonly begunMs = performance.now();
   /** How often each fault and each other notable event has occurred. */
   private readonly counts = new Map<string, number>();
@@ -122,7 +124,6 @@ class Soak {
     this.cluster = cluster;
     this.disk = disk;
     this.options = options;
-    this.chain = new ObservedChain(cluster);
   }
 
   async run(): Promise<string> {
@@ -192,14 +193,13 @@ class Soak {
       "zookeeper-locks": locks("zookeeper"),
       "chubby-locks": locks("chubby"),
       documents,
-      blocks: () => payments(this.chain),
     });
   }
 
   private async inflict(fault: string, round: Round, workloads: ReadonlyMap<string, Workload>): Promise<void> {
-    const { chain, disk, options } = this;
+    const { disk, options } = this;
     const victim = NAMES[randomInt(NAMES.length)]!;
-    const stage: Stage = { ...round, chain, disk, victim, scale: options.scale };
+    const stage: Stage = { ...round, disk, victim, scale: options.scale };
     const begunMs = performance.now();
     this.count(fault);
     this.print(`${fault} (${victim})`);

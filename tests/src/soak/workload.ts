@@ -6,7 +6,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import type { Variables } from "@quorate/testkit/programs";
 import { within } from "@quorate/testkit/wait";
-import type { ObservedChain } from "../ethereum/observed-chain.ts";
 import type { FreezableDisk } from "../node/disk.ts";
 
 /**
@@ -40,7 +39,6 @@ export interface Round {
 
 /** What a fault can act on. */
 export interface Stage extends Round {
-  readonly chain: ObservedChain;
   /** The disk of n3; undefined without the permission to mount one. */
   readonly disk: FreezableDisk | undefined;
   /** A node, chosen at random. */

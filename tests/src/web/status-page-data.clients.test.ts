@@ -15,7 +15,7 @@ import { chromium } from "playwright-core";
 import { connect } from "quorate";
 import { Chubby } from "quorate/chubby";
 
-const cluster = new Cluster({ services: "etcd,zookeeper,chubby,ethereum" });
+const cluster = new Cluster({ services: "etcd,zookeeper,chubby" });
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
 const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
 const problems: string[] = [];
@@ -192,7 +192,6 @@ test("locks have their holders and waiters by name, and the charts have axes", a
 
   await link("Overview").click();
   await page.locator(".locks li", { hasText: "invoices held by web-1; 1 waiting" }).nth(2).waitFor();
-  await page.locator(".service", { hasText: /ethereum.*height\s*[1-9]/ }).waitFor();
   await page
     .getByText(/ of 2,147 MB/)
     .first()

@@ -77,23 +77,14 @@ export async function remove(name: string, flags: RemoveFlags, terminal: Termina
   ]);
 }
 
-/**
- * Describes the effects of removing a member: how many more failures the cluster can tolerate, and whether the member
- * remains a validator.
- */
-function lossesWithout(name: string, { groups, nodes }: Survey): readonly string[] {
+/** Says how many more failures the cluster can tolerate without a member. */
+function lossesWithout(name: string, { groups }: Survey): readonly string[] {
   const margins = groups.flatMap(({ voters, able }) => {
     const [left, running] = [voters, able].map((all) => all.filter((each) => each !== name).length);
     return voters.includes(name) ? [Math.max(0, running! - Math.floor(left! / 2) - 1)] : [];
   });
   const spare = Math.min(...margins);
-  const stats = nodes.find((node) => node.name === name)?.report?.stats["ethereum"];
-  return [
-    ...(spare === Infinity ? [] : [`Without it, ${spare === 0 ? "no" : spare} more may fail.`]),
-    ...((stats?.["ownPower"] ?? 0) === 0
-      ? []
-      : ["It remains a validator of the chain, and counts as a failed one: see quorate chain --help."]),
-  ];
+  return spare === Infinity ? [] : [`Without it, ${spare === 0 ? "no" : spare} more may fail.`];
 }
 
 /** @throws CliError as {@link add}. */

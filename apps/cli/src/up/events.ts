@@ -79,7 +79,7 @@ function summary(
 ): string {
   const scheme = authority === undefined ? "http" : "https";
   const first = nodes[0]!.addresses;
-  const services = Object.keys(first).filter((name) => name !== "http" && name !== "peer");
+  const services = Object.keys(first).filter((name) => name !== "http" && !name.endsWith("peer"));
   const role = leaders.size === 0 ? [] : ["LEADER OF"];
   const columns = ["NODE", "PID", "HTTP", ...services.map((name) => name.toUpperCase()), ...role];
   const rows = nodes.map(({ name, pid, addresses }) => {

@@ -196,3 +196,24 @@ test("an Ethereum chain for development has one node, and no leader to wait for"
   const proof = await ask("chain", "proof", account, "--endpoints", http);
   assert.match(proof.stdout, /^10000 ETH, 0 transactions\nproved by \d+ nodes/);
 });
+
+test("a chain's validators are independent, and continue their chain at the next start", async (t) => {
+  const dataDir = temporaryDirectory(t);
+  const blocks: string[] = [];
+  for (let start = 0; start < 2; start++) {
+    const { up, nodes } = await startUp(t, dataDir, "--services", "ethereum");
+    assert.equal(nodes.length, 3);
+    for (const { http } of nodes) {
+      const report = (await (await fetch(`http://${http}/status`)).json()) as { groups: unknown; independence: string };
+      assert.deepEqual([report.groups, typeof report.independence], [[], "string"]);
+    }
+    const blockAt = (height: number) => ask("chain", "block", String(height), "--json", "--endpoints", nodes[2]!.http);
+    await until(async () => (await blockAt(5 + 10 * start)).status === 0);
+    blocks.push((await blockAt(2)).stdout);
+    up.child.kill("SIGTERM");
+    await up.exited;
+  }
+  assert.equal(blocks[0], blocks[1]);
+  const other = await ask("up", "--services", "ethereum", "--nodes", "4", "--data-dir", dataDir, "--port-base", "0");
+  assert.match(other.stderr, /has a chain of 3 nodes: use --nodes 3/);
+});

@@ -1,4 +1,4 @@
-/** `quorate up`: runs a cluster on this machine, one process per node, until it is stopped. */
+/** `quorate up`: runs a cluster, or the validators of a chain, on this machine, one process per node, until it is stopped. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -16,6 +16,8 @@ import {
   resolveSettings,
   ServerError,
   independenceOf,
+  isLocalChain,
+  localChainSettings,
   servicesForOneNode,
   settingTable,
   wholeNumber,
@@ -46,6 +48,7 @@ export interface UpFlags {
 
 const HOST = "127.0.0.1";
 const DATA_DIR = ".quorate";
+const USUAL_NODES = 3;
 /**
  * Signals within this time count as one, because npm forwards a Ctrl-C that the terminal has already sent us
  * (npm/cli#5021).
@@ -117,21 +120,24 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const resolved = resolveSettings(nodeTable, sources, { name: "n1", dataDir: DATA_DIR });
   checkTimes(resolved);
   const { portBase, certFile, trustedCaFile, services } = resolved.values;
-  const independence = independenceOf(services, sources);
+  const isAlone = servicesForOneNode(services, sources).length > 0 && !isLocalChain(services, sources, USUAL_NODES);
+  const given = flags.nodes ?? process.env["QUORATE_NODES"];
+  const count = nodeCount(given, isAlone ? 1 : USUAL_NODES, needMajority(services));
+  const isChain = isLocalChain(services, sources, count);
+  const independence = isChain ? undefined : independenceOf(services, sources);
   if (independence !== undefined) {
-    const reason = `quorate up starts a cluster, but ${independence} belongs to none: start it with quorate serve`;
+    const reason = `${independence} belongs to no cluster: give quorate up neither other services nor validators, or use quorate serve`;
     throw new ServerError({ code: "settings", reason });
   }
-  const isAlone = servicesForOneNode(services, sources).length > 0;
-  const given = flags.nodes ?? process.env["QUORATE_NODES"];
-  const count = nodeCount(given, isAlone ? 1 : 3, needMajority(services));
   const last = portBaseOf(portBase, count - 1);
   if (last > LAST_PORT_BASE) {
     const allowed = `at most ${portBase - (last - LAST_PORT_BASE)} for ${count} nodes of 20 ports each`;
     const source = resolved.sourceOf("portBase");
     throw new ServerError({ code: "setting", source, value: portBase, allowed });
   }
-  const dataDir = path.resolve(resolved.values.dataDir);
+  // A chain's nodes have a folder of their own, because they cannot use the directories of a cluster that ran here before.
+  const dataDir = path.resolve(resolved.values.dataDir, isChain ? "chain" : "");
+  const authority = certFile === "" ? undefined : trustedCaFile || certFile;
   const members = localMembers(count, HOST, portBase);
   const passedOn = Object.keys(settingTable).flatMap((name) => {
     const isShared = settingTable[name]!.isPerNode !== true && name !== "dataDir" && name !== "portBase";
@@ -151,6 +157,25 @@ async function plan(flags: UpFlags): Promise<Plan> {
     const args = [...Object.entries(own).flat(), ...cluster, ...passedOn, ...config];
     return { name, log, isOptional: cluster[0] === "--join", arguments: args };
   };
+  if (!isChain) return { dataDir, authority, plans: await clusterPlans(dataDir, members, portBase, planOf) };
+  const bases = new Map(members.map(({ name }, index) => [name, portBaseOf(portBase, index)]));
+  const plans = Array.from(await localChainSettings(dataDir, bases), ([name, own]) => {
+    return planOf(
+      name,
+      bases.get(name)!,
+      Object.entries(own).flatMap(([key, value]) => [`--${kebab(key)}`, value]),
+    );
+  });
+  return { dataDir, authority, plans };
+}
+
+/** Returns the plans of a cluster's present members, or founds the cluster if `dataDir` has none. */
+async function clusterPlans(
+  dataDir: string,
+  members: ReturnType<typeof localMembers>,
+  portBase: number,
+  planOf: (name: string, portBase: number, cluster: readonly string[]) => NodePlan,
+): Promise<readonly NodePlan[]> {
   fs.mkdirSync(dataDir, { recursive: true });
   const names = members.map(({ name }) => name);
   const continued = continuedFounders(dataDir, names);
@@ -170,8 +195,7 @@ async function plan(flags: UpFlags): Promise<Plan> {
     const reason = `all nodes in ${dataDir} were removed from their cluster: choose another --data-dir`;
     throw new ServerError({ code: "settings", reason });
   }
-  const authority = certFile === "" ? undefined : trustedCaFile || certFile;
-  return { dataDir, authority, plans };
+  return plans;
 }
 
 /**

@@ -13,7 +13,6 @@ import * as v from "valibot";
 
 import { servicesNamed } from "../catalogue.ts";
 import type { KnownMember } from "../members/known-members.ts";
-import { isMemberList } from "../members/member-list.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { writeBackup } from "./backup.ts";
@@ -54,7 +53,7 @@ export function backupOperation(
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
-      const empty = node.groups.find((group) => serializable && !isMemberList(group) && isEmpty(group));
+      const empty = node.groups.find((group) => serializable && isEmpty(group));
       if (empty !== undefined) {
         const reason = `this node knows no committed entry of ${empty.name}, so its backup would be empty: use another node`;
         return refused(503, "unavailable", reason);
@@ -62,8 +61,7 @@ export function backupOperation(
       isRunning = true;
       const states: SavedState[] = [];
       try {
-        const groups = node.groups.filter((group) => !isMemberList(group));
-        await openStates(groups, serializable ? "stale" : "linearizable", states);
+        await openStates(node.groups, serializable ? "stale" : "linearizable", states);
         for (const service of servicesNamed(services).filter(keepsOwnData)) {
           const state = await openOwnData(service, running.get(service.name), serializable);
           if (state !== undefined) states.push(state);

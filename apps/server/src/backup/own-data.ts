@@ -12,8 +12,8 @@ import { catalogue, load } from "../catalogue.ts";
 /** Thrown if a service cannot provide its data. The backup is then refused, because it would be incomplete. */
 export class NotSaved extends Error {}
 
-export function keepsOwnData({ needsMemberList }: Service): boolean {
-  return needsMemberList !== undefined;
+export function keepsOwnData({ independence }: Service): boolean {
+  return independence !== undefined;
 }
 
 /**

@@ -49,11 +49,6 @@ export class ClusterView {
     return this.latest;
   }
 
-  /** Returns the present status of every member that answers. */
-  async reports(): Promise<readonly NodeReport[]> {
-    return (await this.gather()).members.flatMap(({ report }) => report ?? []);
-  }
-
   /** Returns the recent history of metrics and events from every member that answers. */
   async histories(): Promise<readonly NodeHistory[]> {
     const { self, report, history, request } = this.options;

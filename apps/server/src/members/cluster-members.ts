@@ -21,10 +21,8 @@ import {
 import type { Member, NamedPort } from "@quorate/service";
 
 import { HTTP, PEER } from "../ports.ts";
-import type { NodeReport } from "../status/report-schema.ts";
 import type { KnownMember } from "./known-members.ts";
 import { addressOf } from "./members.ts";
-import { chainNeeds } from "./validators.ts";
 
 /** The reason why the members were not changed. */
 export interface Refusal {
@@ -51,8 +49,6 @@ export interface ClusterMembersOptions {
   readonly configured: readonly Member[];
   /** Returns the port numbers that a member has told this node about. */
   readonly announced: (name: string) => Ports | undefined;
-  /** Fetches the status of the members that answer, if the node runs a blockchain. Only that tells their voting power. */
-  readonly validators?: (() => Promise<readonly NodeReport[]>) | undefined;
   /** Whether the members answer status requests on their peer ports instead of their HTTP ports. */
   readonly sharesPeerPort?: boolean | undefined;
   /** If false, a voter is removed even if too few others are running. Default true. */
@@ -201,14 +197,11 @@ export class ClusterMembers {
     }
   }
 
-  /** Returns a refusal if any group, or the blockchain, would lose its quorum without `node`. */
+  /** Returns a refusal if any group would lose its quorum without `node`. */
   private async dangerOf(node: string): Promise<Refusal | undefined> {
-    const { groups, validators } = this.options;
+    const { groups } = this.options;
     const checks = await Promise.all(groups().map((group) => this.checkRemoval(group, node)));
-    const refusal = checks.find((check) => check.refusal !== undefined)?.refusal;
-    if (refusal !== undefined || validators === undefined) return refusal;
-    const reason = chainNeeds(node, await validators());
-    return reason === undefined ? undefined : { problem: "quorum", reason };
+    return checks.find((check) => check.refusal !== undefined)?.refusal;
   }
 
   private async checkRemoval(group: AnyGroup, node: string): Promise<{ basedOn?: Index; refusal?: Refusal }> {

@@ -4,8 +4,8 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
-import { needsMemberList } from "../members/member-list.ts";
 import { saveCluster } from "../members/saved-cluster.ts";
+import { isLocalChain } from "./independence.ts";
 import { nodeSettings } from "./node-settings.ts";
 
 const VALIDATOR = `0x${"a".repeat(40)}`;
@@ -15,15 +15,26 @@ function settingsOf(flags: object) {
   return nodeSettings({ flags: { name: "n1", dataDir: "/no/such/directory", ...flags } });
 }
 
-test("a consortium's node and a follower run no member list, and other chains do", () => {
-  const lists = [
-    {},
-    { chain: "proof-of-stake" },
-    { chain: "proof-of-authority", peers: "n2.example:7504" },
-    { chain: "proof-of-authority" },
-    { validators: undefined },
-  ].map((flags) => needsMemberList(settingsOf({ ...CONSORTIUM, ...flags })));
-  assert.deepEqual(lists, [false, false, false, true, true]);
+test("under every engine a node is independent, and a development chain is not", () => {
+  const chains = ["bft", "proof-of-stake", "proof-of-authority", "proof-of-work", undefined, "dev"];
+  const independent = chains.map((chain) => settingsOf({ ...CONSORTIUM, chain }).independence !== undefined);
+  assert.deepEqual(independent, [true, true, true, true, true, false]);
+});
+
+test("a cluster of several members refuses to run a chain, instead of starting one for development on each", () => {
+  const cluster = "n1=127.0.0.1:7501,n2=127.0.0.1:7521";
+  assert.throws(() => settingsOf({ services: "etcd,ethereum", cluster }), /give it nodes of its own/);
+});
+
+test("a launcher makes up validators only for a chain that needs some and has none", () => {
+  const isLocal = (flags: Readonly<Record<string, string>>, nodes: number) =>
+    isLocalChain(["ethereum"], { flags }, nodes);
+  assert.deepEqual([isLocal({}, 3), isLocal({ chain: "bft" }, 1)], [true, true]);
+  assert.deepEqual(
+    [isLocal({}, 1), isLocal({ chain: "dev" }, 3), isLocal({ validators: VALIDATOR }, 3)],
+    [false, false, false],
+  );
+  assert.ok(!isLocalChain(["etcd", "ethereum"], { flags: {} }, 3));
 });
 
 test("a consortium's node refuses other services and the settings of a member", () => {

@@ -1,14 +1,17 @@
 /**
  * An independent node belongs to no cluster, because its service finds other nodes by itself and does not trust them, as a
- * consortium's blockchain does. The members of a cluster must trust each other, so everything that would make such a node
+ * blockchain does. The members of a cluster must trust each other, so everything that would make such a node
  * a member is refused.
  */
 
+import { ethereum, lacksValidators, loadLocalChain } from "@quorate/ethereum/service";
+import { type Address, freePort } from "@quorate/net";
 import { type Operation, refused } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { servicesNamed } from "../catalogue.ts";
 import type { SavedCluster } from "../members/saved-cluster.ts";
+import { portIn } from "../ports.ts";
 import { type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { type NodeSettings, portTable } from "./table.ts";
 
@@ -28,6 +31,27 @@ export function independenceOf(services: readonly string[], sources: Sources): s
   return servicesNamed(services)
     .map((service) => service.independence?.(resolveSettings(service.settings, sources).values))
     .find((description) => description !== undefined);
+}
+
+/** Whether this many nodes on one machine are to be the validators of a chain, instead of a cluster. */
+export function isLocalChain(services: readonly string[], sources: Sources, nodes: number): boolean {
+  return services.join() === "ethereum" && lacksValidators(resolveSettings(ethereum.settings, sources).values, nodes);
+}
+
+/**
+ * Sets up such a chain in a directory, or finds it there. Resolves to the further settings of each node, by its name.
+ * @param portBases - Each node's `--port-base`, by its name.
+ * @throws ServerError
+ */
+export async function localChainSettings(
+  directory: string,
+  portBases: ReadonlyMap<string, number>,
+): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>> {
+  const [host, peers] = ["127.0.0.1", new Map<string, Address>()];
+  for (const [name, base] of portBases) {
+    peers.set(name, { host, port: portIn(base, ethereum.ports[1]!) || (await freePort(host)) });
+  }
+  return (await loadLocalChain())(directory, peers);
 }
 
 /** @throws ServerError if an independent node has other services, or a setting or a directory of a cluster's member. */

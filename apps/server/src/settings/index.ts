@@ -7,7 +7,7 @@ export { isMarkedIndependent, markFounder, readPage } from "@quorate/host";
 export { version } from "../version.ts";
 export { operatorSocket } from "../listeners.ts";
 export { readAuthorities, readIdentity, readRevocationLists } from "./certificates.ts";
-export { independenceOf, noMembers } from "./independence.ts";
+export { independenceOf, isLocalChain, localChainSettings, noMembers } from "./independence.ts";
 export { servicesForOneNode } from "./node-settings.ts";
 export { checkTimes, readText, resolveSettings } from "./resolve.ts";
 export { type Setting, wholeNumber } from "@quorate/service/settings";

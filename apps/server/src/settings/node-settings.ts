@@ -118,7 +118,7 @@ export function nodeSettings(
   checkTimes(resolved);
   const [lonely] = servicesForOneNode(values.services, sources);
   if (lonely !== undefined && cluster.length > 1) {
-    const reason = `${lonely} runs only on a single node with these settings, but the cluster has ${cluster.length}`;
+    const reason = `${lonely} runs only on a single node with these settings, but the cluster has ${cluster.length}: leave it out of --services, and give it nodes of its own`;
     throw new ServerError({ code: "settings", reason });
   }
   const ofService = new Map(

@@ -16,15 +16,15 @@ const VALUE_LENGTH = 64;
 type AccessSettings = Pick<CompleteSettings, "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators">;
 
 export function sharedSettings(
-  settings: Pick<CompleteSettings, "services" | "ofService" | "founders" | "compared"> & Partial<AccessSettings>,
+  settings: Pick<CompleteSettings, "services" | "ofService" | "compared"> & Partial<AccessSettings>,
 ): readonly SharedSetting[] {
-  const { services, ofService, founders, compared = [] } = settings;
+  const { services, ofService, compared = [] } = settings;
   const shared = [...compared, ...accessOf(settings)].map(({ name, value, isFixed }) => {
     return { name, value: shortened(value), isFixed };
   });
   for (const service of servicesNamed(services)) {
     const values = ofService.get(service.name)!;
-    const fixed = service.fixedSettings?.(values, founders.length) ?? {};
+    const fixed = service.fixedSettings?.(values) ?? {};
     for (const [name, value] of Object.entries(fixed)) {
       shared.push({ name, value: shortened(value), isFixed: true });
     }

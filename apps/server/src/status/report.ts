@@ -5,7 +5,6 @@ import { formatAddress, memoryBytes } from "@quorate/net";
 import type { Member, PreparedService, Service, StateSize } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
-import { isMemberList } from "../members/member-list.ts";
 import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
@@ -78,11 +77,9 @@ export class Reporter {
     return this.supervisor.failures;
   }
 
-  /** The groups that clients depend on. The member list is not among them, because only operators use it. */
+  /** The groups whose services have not failed. */
   private get runningGroups(): readonly NodeGroup[] {
-    return this.node.groups.filter((group) => {
-      return !isMemberList(group) && this.supervisor.ownerOf(group.id)?.failure === undefined;
-    });
+    return this.node.groups.filter((group) => this.supervisor.ownerOf(group.id)?.failure === undefined);
   }
 
   /** The reason why the node cannot serve; "" if it can. */

@@ -24,7 +24,7 @@ export interface ThreadPlan {
   /** How many file descriptors the thread may use for connections to its ports. */
   readonly descriptors: number;
   readonly tls: PlainTls | undefined;
-  readonly host: Pick<ThreadHost, "members" | "founders" | "dataDir" | "group" | "version">;
+  readonly host: Pick<ThreadHost, "members" | "dataDir" | "group" | "version">;
 }
 
 export interface PlainTls {
@@ -67,6 +67,7 @@ export interface ServiceMethods {
   listen(): Promise<Readonly<Record<string, Address>>>;
   close(graceMs: number): Promise<void>;
   stats(): Promise<ThreadStats>;
+  separate(addresses: readonly string[]): Promise<void>;
   operate(path: string, body: unknown): Promise<OperationOutcome>;
   /** Opens the service's own data for a backup. A node writes one backup at a time, so the calls below need no id. */
   openBackup(mayBeStale: boolean): Promise<Omit<OwnBackup, "pieces"> | string>;

@@ -121,6 +121,7 @@ class ServiceThread {
       refresh: () => this.refresh(),
       stats: () => this.latest.stats,
       linkProblems: () => this.latest.linkProblems,
+      separate: (addresses) => far.call("separate", addresses),
       size: () => this.latest.size,
       stall: () => {
         if (processes.busyMs < STALLED_MS) return this.latest.stall;
@@ -221,7 +222,7 @@ class ServiceThread {
 }
 
 function planOf({ name, ports }: Service, host: ServiceHost, settings: object): ThreadPlan {
-  const { node, tls, members, founders, dataDir, group, version } = host;
+  const { node, tls, members, dataDir, group, version } = host;
   return {
     node: node.name,
     // The cast is safe because the logger was created with a `LogLevel`.
@@ -231,7 +232,7 @@ function planOf({ name, ports }: Service, host: ServiceHost, settings: object): 
     ports: Object.fromEntries(ports.map((port) => [port.name, host.listenAt(port.name)])),
     descriptors: ports.length === 0 ? 0 : lendDescriptors(),
     tls: tls instanceof RenewableTls ? plainTls(tls) : undefined,
-    host: { members, founders, dataDir, group, version },
+    host: { members, dataDir, group, version },
   };
 }
 

@@ -130,8 +130,8 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
 }
 
 /**
- * A context that gives HyParView another name as its `self`. HyParView passes that name on to other nodes, and nodes
- * outside the cluster can reach a member only by its address, not by its member name.
+ * A context that gives HyParView another name as its `self`. HyParView passes that name on to other nodes, and they
+ * can reach this node only by its address, not by the name under which it runs.
  */
 class Renamed extends Embedded<GossipVocabulary, ViewVocabulary> {
   private readonly name: NodeId;

@@ -83,11 +83,8 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly isHint?: (record: V["Record"]) => boolean;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
-  /**
-   * Sends a message if its receiver is outside the cluster. Returns false for a cluster member, in which case the
-   * driver uses the normal transport.
-   */
-  readonly sendOutside?: (to: NodeId, message: V["Message"]) => boolean;
+  /** Sends the messages of a process that has connections of its own, in place of the cluster's transport. */
+  readonly sendOutside?: (to: NodeId, message: V["Message"]) => void;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
@@ -420,7 +417,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   private transmit(to: NodeId, message: V["Message"]): void {
-    if (this.stopped || this.options.sendOutside?.(to, message) === true) return;
+    if (this.stopped) return;
+    if (this.options.sendOutside !== undefined) return this.options.sendOutside(to, message);
     if (to === this.self) {
       soon(() => this.step((process) => process.onMessage(this, to, message)));
       return;

@@ -180,14 +180,6 @@ export class Node {
     return link?.isUp === true && link.address.host === host && link.address.port === port;
   }
 
-  /**
-   * Whether this is the first disk that this member has ever had. It is false for a disk that replaces a lost one, and
-   * undefined while the disk is empty and the other members have not yet said which of the two it is.
-   */
-  get hasFirstDisk(): boolean | undefined {
-    return this.standing?.isFirstDisk;
-  }
-
   /** For each member whose link is down, the reason. */
   get linkProblems(): ReadonlyMap<NodeId, string> {
     const problems = [...(this.transport?.problems ?? [])].filter(([peer]) => this.gates.get(peer)?.isMember === true);

@@ -56,7 +56,7 @@ test("blocks are wanted until the base fee is low enough for a waiting transacti
   assert.equal(client.pool.size, 0);
 });
 
-test("one block is wanted when a member is lost, to learn whether a quorum is left", async (t) => {
+test("one block is wanted when a peer is lost, to learn whether a quorum is left", async (t) => {
   const { demand, mineAll } = await start(t, 0);
   const blocks = [];
   for (const isConnected of [false, true, true, false, false]) {

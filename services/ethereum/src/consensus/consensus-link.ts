@@ -132,10 +132,7 @@ export class ConsensusLink {
     return this.turns.run(async () => read(this.head ?? (await this.storedHead())));
   }
 
-  /**
-   * Reads the engine's hash of the head from the store. A backup needs this on a member of a replaced cluster, whose engine
-   * never starts, and so never reports a head.
-   */
+  /** Reads the engine's hash of the head from the store, for a backup before the engine has reported a head. */
   private async storedHead(): Promise<Hash | undefined> {
     const { client, store } = await this.options.execution;
     const height = numberOf(client.chain.head);

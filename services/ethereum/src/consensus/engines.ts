@@ -14,7 +14,6 @@ import {
   type Transition,
   workGenesis,
 } from "@quorate/blockchain";
-import { invariant } from "@quorate/kernel";
 
 import type { BlockTiming, ChainTransition } from "../genesis/parameters.ts";
 import { FOUNDERS_POWER } from "../staking/contract.ts";
@@ -30,7 +29,7 @@ export type EngineKind = "bft" | "proof-of-authority" | "proof-of-stake" | "proo
 
 export interface EngineOptions {
   readonly kind: EngineKind;
-  /** The addresses of the initial validators, which must be the same on every node. Proof of work ignores them. */
+  /** The addresses of the initial validators, which must be the same on every node. */
   readonly validators: readonly string[];
   /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
@@ -46,14 +45,22 @@ export interface EngineOptions {
   readonly downtimeBlocks?: number | undefined;
 }
 
+export interface ValidatorSet {
+  readonly height: number;
+  /** The validators whose proposals and votes count. */
+  readonly validators: readonly { readonly address: string }[];
+  /** Their addresses, and under proof of stake also those of the admitted accounts that have no power now. */
+  readonly admitted: readonly string[];
+}
+
 export interface CreatedEngine {
   readonly engine: ProofOfAuthority | ProofOfStake | ProofOfWork;
   readonly genesis: Block;
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;
-  /** Under `bft` and proof of stake, returns the consensus state that governs the next block. It must not be called otherwise. */
-  readonly byzantineState: () => StakeState;
+  /** Returns the validators that govern the next block. */
+  readonly validatorSet: () => ValidatorSet;
   /** The timestamp of the head, in Unix milliseconds. */
   readonly headMs: () => number;
 }
@@ -87,12 +94,14 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const engine = engines[kind]();
   const hasStakes = kind === "proof-of-stake" && engine instanceof ProofOfStake;
   const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
-  const byzantineState = (): StakeState => {
-    invariant(engine instanceof ProofOfStake, "only Byzantine consensus has this state");
-    return engine.state;
+  const validatorSet = (): ValidatorSet => {
+    if (engine instanceof ProofOfStake) return engine.state;
+    // Anybody may mine, so under proof of work the initial validators are only those who send their blocks to each other directly.
+    const admitted = kind === "proof-of-work" ? validators : engine.validators.map(({ address }) => address);
+    return { height: engine.head.height, validators: admitted.map((address) => ({ address })), admitted };
   };
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesis, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
+  return { engine, genesis, genesisHash: hashOf(crypto, genesis), stakeState, validatorSet, headMs };
 }
 
 function transitionOf(transition: ChainTransition): Transition {

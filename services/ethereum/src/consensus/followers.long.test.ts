@@ -17,14 +17,9 @@ async function isIncluded(hash: unknown, nodes: Iterable<Running>): Promise<void
 }
 
 for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
-  test(`by ${kind}, nodes that are no members follow through each other, and outlive their contact`, async (t) => {
+  test(`by ${kind}, nodes that are no validators follow through each other, and outlive their contact`, async (t) => {
     const isConsortium = kind === "bft";
-    const network = await startNetwork(t, {
-      kind,
-      isConsortium,
-      acceptsFollowers: !isConsortium,
-      listed: ["n5", "n6"],
-    });
+    const network = await startNetwork(t, { kind, acceptsFollowers: !isConsortium, listed: ["n5", "n6"] });
     const { running } = network;
     // In a consortium, the public reaches only the followers that the validators list.
     const [one, other] = isConsortium ? [await network.start("n5"), await network.start("n6")] : running.values();
@@ -41,7 +36,7 @@ for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
 }
 
 test("a follower that no peer accepts has no state, and so answers nothing", async (t) => {
-  const network = await startNetwork(t, { kind: "bft", isConsortium: true });
+  const network = await startNetwork(t, { kind: "bft" });
   const follower = await network.follow("f1", network.running.get("n1")!);
   assert.match(
     Object.values(follower.chain.linkProblems).join(),

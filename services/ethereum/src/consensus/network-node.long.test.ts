@@ -21,7 +21,7 @@ async function sendSlow(url: string, nonce: number): Promise<unknown> {
 }
 
 async function run(t: TestContext, kind: EngineKind): Promise<void> {
-  const network = await startNetwork(t, { kind });
+  const network = await startNetwork(t, { kind, listed: ["n5"] });
   const [first, second, third, fourth] = [...network.running.values()] as Running[];
   const one = await transfer(first!.url, 0);
   for (const { url } of network.running.values()) await until("a block has it", isIn(url, one), CHAIN_MS);

@@ -28,7 +28,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Rules } from "../execution/rules.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
-import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
+import { type ChainPlan, genesisOf, isByzantine } from "../genesis/chain-plan.ts";
 import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import type { TrustedBlock } from "../settings.ts";
@@ -42,7 +42,7 @@ import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
 import { checkpointing } from "./engine-blocks.ts";
-import { type CreatedEngine, createEngine, type EngineOptions } from "./engines.ts";
+import { type CreatedEngine, createEngine, type EngineOptions, type ValidatorSet } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -51,12 +51,12 @@ import { Miner } from "./miner.ts";
 import { Overlay, type Peering } from "./overlay.ts";
 import { Oversight } from "./oversight.ts";
 import { OwnTransactions } from "./own-transactions.ts";
-import { isByzantine, overdueS, type Pace, paceAt } from "./pace.ts";
+import { overdueS, type Pace, paceAt } from "./pace.ts";
 import { qbftMethods } from "./qbft-methods.ts";
 import { Schedule } from "./schedule.ts";
 
 export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> {
-  /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
+  /** The node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
   readonly node: ServiceNode;
   /** The group ids under which the node hosts the consensus engine and the transaction gossip. */
   readonly ids: readonly [engine: number, gossip: number];
@@ -71,19 +71,14 @@ export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> 
   readonly senders?: ChainSettings["senders"];
   /** The private key with which this node signs blocks, if it is a validator. */
   readonly key: Uint8Array | undefined;
-  /** The private key by which a consortium's validator recognises this follower. It signs no blocks and no votes. */
+  /** The private key by which a validator recognises this follower. It signs no blocks and no votes. */
   readonly followerKey?: Uint8Array | undefined;
+  readonly peering: Peering;
   /**
-   * The settings for exchanging blocks with nodes outside the cluster. If undefined, the node talks only to cluster
-   * members.
+   * Whether the chain may have run before this node had its disk. Such a node starts from a downloaded state, and waits before
+   * it signs, unless the founders agree that the chain is new. Only tests know better.
    */
-  readonly peering?: Peering | undefined;
-  /**
-   * Whether the chain may have run before this node had its disk, or undefined while that is not known. Such a node
-   * starts from a downloaded state, and waits before it signs. By default, a node counts as a founder with its first disk.
-   * In a consortium, a newcomer stops being one when the founders agree that the chain is new.
-   */
-  readonly isNewcomer?: () => boolean | undefined;
+  readonly isNewcomer: boolean;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
@@ -122,7 +117,7 @@ type OpenStore = OpenExecution & { readonly store: LevelStore };
 
 export class NetworkNode {
   readonly engine: CreatedEngine["engine"];
-  /** Where this node accepts nodes from outside its cluster. It is undefined before `listen`, and without `peering`. */
+  /** Where this node accepts other nodes. It is undefined before `listen`. */
   peerAddress: Address | undefined;
   private readonly options: NetworkOptions;
   /** The genesis block's hash in the consensus engine. */
@@ -155,7 +150,6 @@ export class NetworkNode {
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions((...accepted) => this.overlay.spread(...accepted));
   private repeating: NodeJS.Timeout | undefined;
-  private awaitingClock: NodeJS.Timeout | undefined;
 
   constructor(options: NetworkOptions) {
     const { node, ids, kind, validators, key, downtimeBlocks, transitions = [] } = options;
@@ -166,7 +160,7 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesis, genesisHash, stakeState, byzantineState, headMs } = createEngine({
+    const { engine, genesis, genesisHash, stakeState, validatorSet, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
@@ -205,7 +199,7 @@ export class NetworkNode {
       sendOutside: (to, message) => this.overlay.send(to, { type: "engine", message }),
       onOutput: (output) => {
         if (output.type === "head") this.sync.onHead(output.head);
-        if (output.type === "head") this.overlay.onHead();
+        if (output.type === "head") this.overlay.updatePeers();
         this.link.onOutput(output);
       },
       onNote: (note) => {
@@ -218,7 +212,7 @@ export class NetworkNode {
     });
     this.overlay = this.createOverlay(
       signer ?? (options.followerKey && signerOf(options.followerKey)),
-      byzantineState,
+      validatorSet,
       onError,
     );
     this.sync = this.createSync(genesis);
@@ -226,7 +220,7 @@ export class NetworkNode {
 
   private createOverlay(
     signer: Signer | undefined,
-    state: () => StakeState,
+    state: () => ValidatorSet,
     onError: (error: unknown) => void,
   ): Overlay {
     const { options } = this;
@@ -238,6 +232,8 @@ export class NetworkNode {
       peering: options.peering,
       signer,
       state,
+      // Under proof of authority, each validator signs by itself, but only one of so many blocks in a row.
+      earlyBlocks: options.kind === "proof-of-authority" ? Math.floor(options.validators.length / 2) : 0,
       claim: this.schedule.digest,
       onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
@@ -254,7 +250,7 @@ export class NetworkNode {
   }
 
   private createSync(genesis: Block): NodeSync {
-    const { node, kind, stateHistory, isNewcomer = () => false, onFatal } = this.options;
+    const { node, kind, stateHistory, isNewcomer, onFatal } = this.options;
     return new NodeSync({
       node,
       engine: this.engine,
@@ -266,13 +262,12 @@ export class NetworkNode {
       address: this.address,
       // Under proof of work, a new node never starts from a downloaded state. No signatures prove a header final there,
       // because anybody can mine another chain.
-      isNewcomer:
-        kind === "proof-of-work" ? () => false : () => this.overlay.founding?.isAgreed !== true && isNewcomer(),
+      isNewcomer: () => isNewcomer && kind !== "proof-of-work" && !this.overlay.founding.isAgreed,
       depth: CHAIN_DEFAULTS.finalityDepth,
       prunes: stateHistory > 0,
       sources: () => this.overlay.sources,
       originOf: (other) => this.overlay.originOf(other),
-      send: (to, message) => this.overlay.sendDownload(to, message),
+      send: (to, message) => this.overlay.send(to, { type: "download", message }),
       onReady: () => this.sendTime(),
       onChange: () => this.showFault(),
       onFatal,
@@ -382,9 +377,9 @@ export class NetworkNode {
     });
   }
 
-  /** Whether this node is neither a member of a cluster nor a validator, and so cannot ask for a block. */
+  /** Whether this node is no validator, and so cannot ask for a block. */
   private get isFollower(): boolean {
-    return this.overlay.isIndependent && !this.engine.validators.some(({ address }) => address === this.address);
+    return !this.engine.validators.some(({ address }) => address === this.address);
   }
 
   /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
@@ -392,16 +387,21 @@ export class NetworkNode {
     return this.overlay.linkProblems;
   }
 
-  /** For a consortium's validator, counts the other validators to which it is connected, and those to which it is not. */
+  /** For a validator, counts the other validators to which it is connected, and those to which it is not. */
   private links(): Readonly<Record<string, number>> {
-    const { peers, founding } = this.overlay;
-    if (founding === undefined || peers.size === 0) return {};
+    const { peers } = this.overlay;
+    if (peers.size === 0) return {};
     const linkedValidators = [...peers.values()].filter(Boolean).length;
     return { linkedValidators, unlinkedValidators: peers.size - linkedValidators };
   }
 
+  /** Cuts this node off from exactly the listed peers at these addresses, for tests. */
+  separate(addresses: readonly string[]): void {
+    this.overlay.separate(addresses);
+  }
+
   private observePeers(): void {
-    const help = "Other validators to which this validator of a consortium has no connection";
+    const help = "Other validators to which this validator has no connection";
     this.metrics.gauge("quorate_ethereum_unlinked_validators", help, () => this.links()["unlinkedValidators"] ?? 0);
   }
 
@@ -459,7 +459,7 @@ export class NetworkNode {
       ...(this.sync.downloaded !== undefined && { blocksDownloaded: this.sync.downloaded }),
       validators: this.engine.validators.length,
       ...this.powers(),
-      ...(this.options.peering && { neighbours: this.overlay.neighbours.length }),
+      neighbours: this.overlay.neighbours.length,
       ...this.links(),
       ...(this.oversight?.differing.length && { differingPeers: this.oversight.differing.length }),
       subscribers: this.endpoint?.connections ?? 0,
@@ -467,25 +467,16 @@ export class NetworkNode {
     };
   }
 
-  /**
-   * Returns this node's voting power, and the power that must be online for the chain to advance. Proof of work has
-   * neither.
-   */
+  /** Returns this node's voting power, under another name while it may not use it yet. Proof of work has none. */
   private powers(): Readonly<Record<string, number>> {
-    const { validators } = this.engine;
     if (this.options.kind === "proof-of-work") return {};
-    const total = validators.reduce((sum, { power }) => sum + power, 0);
-    const mayFail = isByzantine(this.options.kind) ? (total - 1) / 3 : (total - 1) / 2;
-    const ownPower = validators.find(({ address }) => address === this.address)?.power ?? 0;
-    const neededPower = total - Math.floor(mayFail);
-    if (ownPower === 0 || !this.sync.isAbstaining) return { ownPower, neededPower };
-    return { ownPower: 0, abstainingPower: ownPower, neededPower };
+    const ownPower = this.engine.validators.find(({ address }) => address === this.address)?.power ?? 0;
+    return ownPower > 0 && this.sync.isAbstaining ? { ownPower: 0, abstainingPower: ownPower } : { ownPower };
   }
 
   async close(graceMs: number = 0): Promise<void> {
     this.isClosed = true;
     clearInterval(this.repeating);
-    clearTimeout(this.awaitingClock);
     this.demand?.close();
     this.incoming.close();
     this.metrics.close();
@@ -557,20 +548,13 @@ export class NetworkNode {
     });
   }
 
-  /**
-   * Gives the consensus engine the current time. A validator in a cluster first waits until its clock has been compared with a
-   * peer's. With a wrong clock, it would sign a block that the others reject, and then stick to that block. Waiting
-   * costs nothing, since the chain cannot advance without peers. A node outside a cluster trusts nobody's clock but its own.
-   */
+  /** Gives the consensus engine the current time. The node trusts nobody's clock but its own. */
   private sendTime(): void {
     const { clock } = this.options.node;
-    clearTimeout(this.awaitingClock);
     // Withhold the time until the node is ready. That holds the consensus engine back, because it neither accepts nor
     // signs blocks without knowing the time.
     if (!this.sync.isReady || this.isClosed) return;
-    if (clock.isUnchecked && this.engine.validators.length > 1 && !this.overlay.isIndependent) {
-      this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
-    } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
+    this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
   }
 
   private async rejoin(): Promise<void> {

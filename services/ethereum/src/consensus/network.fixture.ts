@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 
-import { type Address, formatAddress } from "@quorate/net";
+import { formatAddress } from "@quorate/net";
 import { NODE_PORTS, ownAddress, PORT_BASE } from "@quorate/testkit/addresses";
 import { ANY_PORT, startService } from "@quorate/testkit/service";
 
@@ -14,6 +14,7 @@ import { ethereum } from "../service.ts";
 import { alice, bob, call } from "../clients/node.fixture.ts";
 import { addressOf, derivedKey } from "./identity.ts";
 import { networkChain, NetworkNode, type NetworkOptions } from "./network-node.ts";
+import type { Peering } from "./overlay.ts";
 
 /** The initial validators. Under proof of stake, more than two thirds of them must run. */
 const VALIDATORS = ["n1", "n2", "n3", "n4"];
@@ -29,11 +30,9 @@ export interface Running {
 
 type Settings = Pick<NetworkOptions, "kind"> &
   Partial<NetworkOptions> & {
-    /** Whether the nodes are independent and know each other by their keys. By default they form a cluster. */
-    readonly isConsortium?: boolean;
-    /** The further nodes that a consortium's validators list: followers, and validators that are not admitted yet. */
+    /** The further nodes that the validators list: followers, and validators that are not admitted yet. */
     readonly listed?: readonly string[];
-    /** Whether the members of a cluster accept anybody. A consortium's validators never do. */
+    /** Whether the validators accept anybody. Under Byzantine consensus, the settings forbid that. */
     readonly acceptsFollowers?: boolean;
   };
 
@@ -45,9 +44,6 @@ export class Network {
   /** The settings of the nodes that start from now on. */
   settings: Settings;
   private readonly host = ownAddress();
-  private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, ANY_PORT]));
-  /** Nodes get their peer ports one after another, because each must know those of the nodes before it. */
-  private hosting: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string, settings: Settings) {
     this.directory = directory;
@@ -55,8 +51,8 @@ export class Network {
   }
 
   /**
-   * Starts a member of the cluster, or a node of the consortium that lists the initial validators.
-   * @param key - The node's validator key. By default, only the initial validators have one. In a consortium, a node
+   * Starts a node that lists the initial validators.
+   * @param key - The node's validator key. By default, only the initial validators have one. A node
    * without it is a follower that accepts anybody.
    */
   start(
@@ -64,64 +60,60 @@ export class Network {
     key: Uint8Array | undefined = VALIDATORS.includes(name) ? keyOf(name) : undefined,
   ): Promise<Running> {
     const { host } = this;
-    const { isConsortium = false, acceptsFollowers = false } = this.settings;
+    const { acceptsFollowers = false } = this.settings;
     const addressFor = (each: string) => ({ host, port: PORT_BASE + NODE_PORTS * Number(each.slice(1)) });
     const peering = { listenAt: addressFor(name), host, listed: [], acceptsFollowers };
-    if (!isConsortium)
-      return this.launch(name, this.addresses, { key, peering: acceptsFollowers ? peering : undefined });
     const listed = [...VALIDATORS, ...(this.settings.listed ?? [])].map((each) => ({
       key: addressOf(keyOf(each)),
       address: formatAddress(addressFor(each)),
     }));
-    return this.launch(name, new Map([[name, ANY_PORT]]), {
+    return this.launch(name, {
       key,
       followerKey: key === undefined ? keyOf(name) : undefined,
-      peering: { ...peering, listed, acceptsFollowers: key === undefined },
+      peering: { ...peering, listed, acceptsFollowers: acceptsFollowers || key === undefined },
+      isNewcomer: false,
     });
   }
 
-  /** Starts a follower of the given nodes. It runs outside their cluster, in a cluster of its own. */
+  /** Starts a follower of the given nodes. It has no key. */
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
     const listed = nodes.map(({ chain }) => ({ key: undefined, address: formatAddress(chain.peerAddress!) }));
     const peering = { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true };
-    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, peering, isNewcomer: () => true });
+    return this.launch(name, { key: undefined, peering, isNewcomer: true });
   }
 
   private async launch(
     name: string,
-    members: Map<string, Address>,
-    { peering, ...own }: Pick<NetworkOptions, "key" | "followerKey" | "peering" | "isNewcomer">,
+    {
+      peering,
+      ...own
+    }: Pick<NetworkOptions, "key" | "followerKey" | "isNewcomer"> & { readonly peering: Omit<Peering, "founding"> },
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
     const validators = VALIDATORS.map((each) => addressOf(keyOf(each)));
-    const consortium = this.settings.isConsortium === true ? { dataDir, founders: validators } : undefined;
-    const host = () =>
-      startService(
-        ethereum,
-        ({ node, group }) => {
-          const chain = new NetworkNode({
-            node,
-            ids: [group.id, group.id + 1],
-            dataDir: path.join(dataDir, "ethereum"),
-            chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
-            stateHistory: 8,
-            validators,
-            origins: [],
-            tls: undefined,
-            version: "test",
-            onFatal,
-            ...this.settings,
-            ...own,
-            peering: peering && { ...peering, consortium },
-          });
-          return { chain, close: () => chain.close() };
-        },
-        { name, members, founders: members === this.addresses ? VALIDATORS : [name], dataDir, onFatal },
-      );
-    const hosted = this.hosting.then(host);
-    this.hosting = hosted;
-    const started = await hosted;
+    const started = await startService(
+      ethereum,
+      ({ node, group }) => {
+        const chain = new NetworkNode({
+          node,
+          ids: [group.id, group.id + 1],
+          dataDir: path.join(dataDir, "ethereum"),
+          chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
+          stateHistory: 8,
+          validators,
+          origins: [],
+          tls: undefined,
+          version: "test",
+          onFatal,
+          ...this.settings,
+          ...own,
+          peering: { ...peering, founding: { dataDir, founders: validators } },
+        });
+        return { chain, close: () => chain.close() };
+      },
+      { name, dataDir, onFatal },
+    );
     const { chain } = started;
     const { port } = await chain.listen(ANY_PORT);
     const stop = async (): Promise<void> => {

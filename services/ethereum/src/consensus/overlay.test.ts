@@ -18,7 +18,7 @@ const CLAIM = "0".repeat(16);
 /** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
 async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], claim = CLAIM) {
   const received: string[] = [];
-  /** What the gossip process and the relay for downloads have received. */
+  /** What the gossip process and the downloads have received. */
   const others: unknown[] = [];
   const requests: EngineRequest[] = [];
   const gossip: GossipVocabulary["Request"][] = [];
@@ -34,7 +34,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
   };
   const seats = [A, B].map(({ address }) => ({ address, power: 1, priority: 0, missed: 0 }));
   const state = { height: 1, validators: seats, admitted: [A, B, C].map(({ address }) => address) };
-  const consortium = { dataDir: `${tmpdir()}/quorate-no-such-directory`, founders: [] };
+  const founding = { dataDir: `${tmpdir()}/quorate-no-such-directory`, founders: [] };
   const overlay = new Overlay({
     // The cast is safe because an overlay uses no other part of its node and its engine.
     ...({ node, engine } as unknown as Pick<OverlayOptions, "node" | "engine">),
@@ -42,17 +42,18 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
     genesis: CHAIN,
     flags: "",
     tls: undefined,
-    peering: { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true, consortium },
+    peering: { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true, founding },
     signer,
     state: () => state,
+    earlyBlocks: 0,
     claim,
     onFounded: () => {},
     onTransactions: () => {},
-    onDownload: () => {},
+    onDownload: (from, message) => others.push({ from, message }),
     onError: (error) => assert.fail(String(error)),
   });
   t.after(() => overlay.close());
-  const address = formatAddress((await overlay.listen())!);
+  const address = formatAddress(await overlay.listen());
   return { overlay, address, key: signer.address, received, others, requests, gossip, state };
 }
 
@@ -72,7 +73,7 @@ test("only a current validator's votes reach the engine, and the peers follow th
   }
   assert.deepEqual(a.overlay.linkProblems, {});
   a.state.admitted = [A.address, OUTSIDER.address];
-  a.overlay.onHead();
+  a.overlay.updatePeers();
   assert.deepEqual(a.requests.at(-1), { type: "peers", peers: [validatorName(OUTSIDER.address)] });
 });
 

@@ -1,7 +1,6 @@
 /**
  * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the routes to other
- * nodes. Proposals and votes are exchanged only between peers. In a cluster, the peers are the other members, which are
- * reached over the cluster's own connections. In a consortium, they are the other validators, which `PeerLinks` reaches.
+ * nodes. Proposals and votes are exchanged only between peers, which are the other validators. `PeerLinks` reaches them.
  * A neighbour is any node with which this one exchanges only blocks and transactions.
  */
 
@@ -14,7 +13,6 @@ import {
   type Hash,
   messageCodec,
   type Signer,
-  type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
 import { type Codec, decode, demand, encode, type NodeId, text, union } from "@quorate/kernel";
@@ -24,11 +22,12 @@ import type { Gossip } from "../peers/connection.ts";
 import { Founding, type FoundingOptions } from "../peers/founding.ts";
 import type { ListedPeer } from "../peers/listed-peer.ts";
 import { PeerLinks, type Sender, validatorName } from "../peers/peer-links.ts";
-import { downloadCodec, type DownloadMessage, Relay, type RelayVocabulary } from "../sync/downloads.ts";
+import { downloadCodec, type DownloadMessage } from "../sync/downloads.ts";
+import type { ValidatorSet } from "./engines.ts";
 import { crypto } from "./identity.ts";
 import { DIGEST_LENGTH } from "./schedule.ts";
 
-/** How a node connects to nodes outside of a cluster. */
+/** How a node connects to the other nodes of its chain. */
 export interface Peering {
   /** Where to listen for them. */
   readonly listenAt: Address;
@@ -36,25 +35,24 @@ export interface Peering {
   readonly host: string;
   readonly listed: readonly ListedPeer[];
   readonly acceptsFollowers: boolean;
-  /** Set for a node of a consortium: a chain whose validators recognise each other by their keys. */
-  readonly consortium?: Pick<FoundingOptions, "dataDir" | "founders"> | undefined;
+  readonly founding: Pick<FoundingOptions, "dataDir" | "founders">;
 }
 
 export interface OverlayOptions {
   readonly node: ServiceNode;
-  /** The group id under which the node hosts the gossip process. The relay for downloads has the next one. */
+  /** The group id under which the node hosts the gossip process. */
   readonly id: number;
   readonly genesis: Hash;
   /** The command-line flags that another node needs to join this chain. They appear in the log. */
   readonly flags: string;
-  /** If undefined, the node talks only to the members of its cluster. */
-  readonly peering: Peering | undefined;
+  readonly peering: Peering;
   readonly signer: Signer | undefined;
-  /** Under Byzantine consensus, returns the consensus state at the head. */
-  readonly state: () => Pick<StakeState, "height" | "validators" | "admitted">;
+  readonly state: () => ValidatorSet;
+  /** The number of blocks that a minority of the founders can make before the others have begun to sign. */
+  readonly earlyBlocks: number;
   /** The digest of the changes that its genesis file schedules. */
   readonly claim: string;
-  /** Called when a consortium's founders have agreed that the chain is new. */
+  /** Called when the founders have agreed that the chain is new. */
   readonly onFounded: () => void;
   readonly tls: PortTls | undefined;
   readonly engine: Driver<EngineVocabulary>;
@@ -85,7 +83,7 @@ export const PACKET: Codec<Packet> = union<Packet>({
 const NO_RECORDS: Codec<never> = {
   write: () => {},
   read: () => {
-    throw new Error("transactions and downloads are not persisted");
+    throw new Error("transactions are not persisted");
   },
 };
 
@@ -104,13 +102,11 @@ const FOUNDING_MS = 200;
 
 export class Overlay {
   neighbours: readonly NodeId[] = [];
-  /** It exists only in a consortium. */
-  readonly founding: Founding | undefined;
+  readonly founding: Founding;
   private readonly options: OverlayOptions;
-  private readonly links: PeerLinks | undefined;
+  private readonly links: PeerLinks;
   private readonly gossip: Driver<GossipVocabulary>;
-  private readonly relay: Driver<RelayVocabulary>;
-  /** In a consortium, the keys of the other validators. It is empty unless this node is a validator itself. */
+  /** The keys of the other validators. It is empty unless this node is a validator itself. */
   private others: readonly string[] = [];
   private readonly forwarded = new Allowances(FORWARDED_PER_SECOND);
   /** The last claims of validators and listed peers, by the name of the link on which they came. */
@@ -120,20 +116,18 @@ export class Overlay {
   constructor(options: OverlayOptions) {
     const { node, id, genesis, tls, engine, peering, onTransactions, onError } = options;
     this.options = options;
-    this.links =
-      peering &&
-      new PeerLinks({
-        ...peering,
-        chain: genesis,
-        signer: peering.consortium && options.signer,
-        tls,
-        warnings: node.warnings,
-        onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
-        onKeysChanged: () => this.updatePeers(),
-        onUnreachable: (other) => this.gossip.unreachable(other),
-        onError,
-      });
-    this.founding = peering?.consortium && this.createFounding(peering.consortium);
+    this.links = new PeerLinks({
+      ...peering,
+      chain: genesis,
+      signer: options.signer,
+      tls,
+      warnings: node.warnings,
+      onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
+      onKeysChanged: () => this.updatePeers(),
+      onUnreachable: (other) => this.gossip.unreachable(other),
+      onError,
+    });
+    this.founding = this.createFounding();
     this.gossip = node.host<GossipVocabulary>({
       group: id,
       name: "ethereum transactions",
@@ -150,27 +144,15 @@ export class Overlay {
       onError,
       stopped: "done",
     });
-    this.relay = node.host<RelayVocabulary>({
-      group: id + 1,
-      name: "ethereum downloads",
-      process: new Relay(),
-      messages: downloadCodec,
-      records: NO_RECORDS,
-      sendOutside: (to, message) => this.send(to, { type: "download", message }),
-      onOutput: (output) => options.onDownload(output.node, output.message),
-      onNote: () => {},
-      onError,
-      stopped: "done",
-    });
   }
 
-  private createFounding(consortium: NonNullable<Peering["consortium"]>): Founding {
-    const { node, signer, state, onFounded } = this.options;
+  private createFounding(): Founding {
+    const { node, peering, signer, state, earlyBlocks, onFounded } = this.options;
     return new Founding({
-      ...consortium,
+      ...peering.founding,
       self: signer?.address,
       hasPeers: this.contacts.length > 0,
-      hasBlocks: () => state().height > 0,
+      hasBlocks: () => state().height > earlyBlocks,
       announce: () => this.others.forEach((key) => this.send(validatorName(key), { type: "founding" })),
       onAgreed: onFounded,
       warn: (text) => node.warnings.warn(node.name, text),
@@ -178,18 +160,12 @@ export class Overlay {
   }
 
   private get contacts(): readonly NodeId[] {
-    return this.links?.listed.map(({ address }) => address) ?? [];
-  }
-
-  /** Whether this node belongs to no cluster, and so finds its peers by itself. */
-  get isIndependent(): boolean {
-    return this.founding !== undefined || this.contacts.length > 0;
+    return this.links.listed.map(({ address }) => address);
   }
 
   /** For each peer, whether this node is connected to it. */
   get peers(): ReadonlyMap<NodeId, boolean> {
-    if (!this.isIndependent) return this.options.node.peers;
-    return new Map(this.others.map(validatorName).map((name) => [name, this.links!.senderAt(name) !== undefined]));
+    return new Map(this.others.map(validatorName).map((name) => [name, this.links.senderAt(name) !== undefined]));
   }
 
   /** The number of peers and neighbours to which this node is connected. */
@@ -209,13 +185,12 @@ export class Overlay {
   /** Returns the IP address of a stranger, or "" if it has left. Returns undefined for a peer and for a node in `--peers`. */
   originOf(node: NodeId): string | undefined {
     if (this.peers.has(node) || this.contacts.includes(node)) return undefined;
-    return this.links?.originAt(node) ?? "";
+    return this.links.originAt(node) ?? "";
   }
 
   /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
   get linkProblems(): Readonly<Record<string, string>> {
     const { links } = this;
-    if (links === undefined) return {};
     const failed = [...links.problems].filter(([{ key = "" }]) => links.senderAt(validatorName(key)) === undefined);
     const unlisted = this.others.filter((key) => {
       return links.senderAt(validatorName(key)) === undefined && !links.listed.some((peer) => peer.key === key);
@@ -230,14 +205,13 @@ export class Overlay {
 
   /** The digests that the connected validators and listed peers claim for their schedules, by their keys or else their addresses. */
   get claims(): ReadonlyMap<string, string> {
-    for (const name of this.claimed.keys()) if (this.links?.senderAt(name) === undefined) this.claimed.delete(name);
+    for (const name of this.claimed.keys()) if (this.links.senderAt(name) === undefined) this.claimed.delete(name);
     return new Map(this.claimed.values());
   }
 
-  /** In a consortium, exchanges schedules over the links that are kept open anyway. */
+  /** Exchanges schedules over the links that are kept open anyway. */
   compareSchedules(): void {
     const { links, options } = this;
-    if (links === undefined || this.founding === undefined) return;
     const listed = this.contacts.filter((address) => links.kept.includes(address) || this.neighbours.includes(address));
     const names = [...this.others.map(validatorName), ...listed.map((address) => this.nameAt(address))];
     for (const name of new Set(names)) {
@@ -246,26 +220,25 @@ export class Overlay {
     }
   }
 
-  /** Sends a request or an answer of a download, to a member or to a node outside the cluster. */
-  sendDownload(node: NodeId, message: DownloadMessage): void {
-    this.relay.request({ node, message }, () => {});
+  /** See {@link PeerLinks.separate}. */
+  separate(addresses: readonly NodeId[]): void {
+    this.links.separate(addresses);
   }
 
   /**
-   * Starts connecting to nodes outside the cluster. Resolves to the address at which this node accepts them, if it does.
+   * Starts connecting to other nodes. Resolves to the address at which this node accepts them.
    * @throws ListenError
    */
-  async listen(): Promise<Address | undefined> {
+  async listen(): Promise<Address> {
     const { node, flags, peering } = this.options;
-    if (peering === undefined) return undefined;
     this.updatePeers();
-    if (this.founding?.poll() === true) {
-      this.awaitingInit = setInterval(() => this.founding!.poll() || clearInterval(this.awaitingInit), FOUNDING_MS);
+    if (this.founding.poll()) {
+      this.awaitingInit = setInterval(() => this.founding.poll() || clearInterval(this.awaitingInit), FOUNDING_MS);
     }
-    const bound = await this.links!.listen(peering.listenAt, peering.host);
+    const bound = await this.links.listen(peering.listenAt, peering.host);
     const self = formatAddress({ host: peering.host, port: bound.port });
     // The kept links take no part in the search for neighbours, so that no stranger's gossip or address travels on them.
-    const contacts = this.contacts.filter((address) => !this.links!.kept.includes(address));
+    const contacts = this.contacts.filter((address) => !this.links.kept.includes(address));
     this.gossip.request({ type: "contacts", self, contacts }, () => {});
     if (peering.acceptsFollowers) node.logger.info(`a follower of this node needs --peers ${self} ${flags}`);
     return bound;
@@ -273,28 +246,21 @@ export class Overlay {
 
   async close(): Promise<void> {
     clearInterval(this.awaitingInit);
-    await this.links?.close();
+    await this.links.close();
   }
 
-  /** Called with each new head, because a consortium's peers are the validators at the head. */
-  onHead(): void {
-    if (this.founding !== undefined) this.updatePeers();
-  }
-
-  /** Tells the engine and the gossip process who their peers are. */
+  /** Tells the engine and the gossip process who their peers are. Call it with each new head, which may have other validators. */
   updatePeers(): void {
     const { engine, signer, state } = this.options;
-    if (this.founding !== undefined) {
-      // Accounts without power count too, because a jailed validator has to reach the others to be released.
-      const { admitted } = state();
-      const self = signer?.address ?? "";
-      this.others = admitted.includes(self) ? admitted.filter((key) => key !== self) : [];
-      this.links!.setValidators(admitted);
-    }
+    // Accounts without power count too, because a jailed validator has to reach the others to be released.
+    const { admitted } = state();
+    const self = signer?.address ?? "";
+    this.others = admitted.includes(self) ? admitted.filter((key) => key !== self) : [];
+    this.links.setValidators(admitted);
     const peers = [...this.peers.keys()];
     engine.request({ type: "peers", peers }, () => {});
     // A validator and its follower are always neighbours, because their link is the public's only way to the chain.
-    const pinned = this.links?.kept.filter((name) => this.links!.senderAt(name) && this.nameAt(name) === name) ?? [];
+    const pinned = this.links.kept.filter((name) => this.links.senderAt(name) && this.nameAt(name) === name);
     this.gossip.request({ type: "peers", peers, pinned }, () => {});
   }
 
@@ -307,19 +273,16 @@ export class Overlay {
     this.gossip.request(request, () => {});
   }
 
-  /** Sends a packet to a node outside the cluster. For a cluster member it sends nothing and returns false. */
-  send(to: NodeId, packet: Packet): boolean {
-    // The names of other nodes contain a colon, and members' names cannot.
-    if (!to.includes(":")) return false;
+  /** Sends a packet to a peer or to an address. Delivery is not guaranteed. */
+  send(to: NodeId, packet: Packet): void {
     // Two peers may also be neighbours. They tell each other about blocks and transactions only once, as peers.
     if (this.goesByAddress(packet, to) || this.nameAt(to) === to) {
-      this.links?.send(to, () => encode(PACKET, packet), gossipIn(packet));
+      this.links.send(to, () => encode(PACKET, packet), gossipIn(packet));
     }
-    return true;
   }
 
   /**
-   * Handles a packet from outside the cluster.
+   * Handles a packet from another node.
    * @throws MalformedInput
    */
   private receive(sender: Sender, packet: Packet): void {
@@ -334,8 +297,8 @@ export class Overlay {
     }
     const from = this.goesByAddress(packet, sender.address) ? sender.address : this.nameOf(sender);
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
-    else if (packet.type === "download") this.relay.receive(from, packet.message);
-    else if (packet.type === "founding") this.founding?.onAnnounced(sender.validator ?? "");
+    else if (packet.type === "download") this.options.onDownload(from, packet.message);
+    else if (packet.type === "founding") this.founding.onAnnounced(sender.validator ?? "");
     // Dropping a vote is no accusation. Its sender may be a block ahead, and so know that it has become a validator.
     else if (OF_NEIGHBOURS.has(packet.message.type) || this.mayVote(sender)) {
       this.options.engine.receive(from, packet.message);
@@ -345,9 +308,9 @@ export class Overlay {
   private onClaim({ address, validator }: Sender, claim: string, isQuestion: boolean): void {
     const { node, claim: own } = this.options;
     const name = validator === undefined ? address : validatorName(validator);
-    if (isQuestion) this.links!.send(name, () => encode(PACKET, { type: "scheduled", claim: own }));
+    if (isQuestion) this.links.send(name, () => encode(PACKET, { type: "scheduled", claim: own }));
     // An address that is listed with a key carries only that key's link, also after the key has stopped validating.
-    const listed = this.links!.listed.find((each) => each.address === address);
+    const listed = this.links.listed.find((each) => each.address === address);
     const peer = validator ?? listed?.key ?? listed?.address;
     if (peer === undefined || claim.length !== DIGEST_LENGTH) return;
     for (const [other, [known]] of this.claimed) if (known === peer) this.claimed.delete(other);
@@ -372,7 +335,7 @@ export class Overlay {
   }
 
   private nameAt(name: NodeId): NodeId {
-    const sender = this.links?.senderAt(name);
+    const sender = this.links.senderAt(name);
     return sender?.validator !== undefined && this.others.includes(sender.validator) ? this.nameOf(sender) : name;
   }
 }

@@ -2,7 +2,7 @@
 
 import { CHAIN_DEFAULTS, STAKE_DEFAULTS } from "@quorate/blockchain";
 
-import type { ChainPlan } from "../genesis/chain-plan.ts";
+import { type ChainPlan, isByzantine } from "../genesis/chain-plan.ts";
 import type { BlockTiming, ChainTransition } from "../genesis/parameters.ts";
 
 type ChainKind = ChainPlan["kind"];
@@ -57,11 +57,6 @@ export function paceAt(
   height: number,
 ): Pace {
   return paceOf(kind, later.findLast(({ block }) => block <= height) ?? first);
-}
-
-/** Whether more than two thirds of the validators decide on each block, which is then final at once. */
-export function isByzantine(kind: ChainKind): boolean {
-  return kind === "bft" || kind === "proof-of-stake";
 }
 
 /**

@@ -47,7 +47,7 @@ async function pay({ url }: Running, nonce: number): Promise<number> {
 const timing = { emptyBlockPeriodSeconds: 1 };
 
 /** A new validator is a follower until it is admitted. */
-const consortium = { isConsortium: true, listed: ["n5"] };
+const consortium = { listed: ["n5"] };
 
 /** The protected methods through which the consensus engine signs and sends its votes. */
 interface Voting {
@@ -139,7 +139,7 @@ test("a deposit gives no power until the validators admit the account, which is 
 
 test("an absent validator is jailed, and returns when its node runs again", async (t) => {
   // The jailed validator must still be recognised by its key.
-  const network = await startNetwork(t, { kind: "proof-of-stake", isConsortium: true, downtimeBlocks: 8, timing });
+  const network = await startNetwork(t, { kind: "proof-of-stake", downtimeBlocks: 8, timing });
   // Stop it at once. Every block then needs the three others, so none of them can be jailed for late votes.
   await network.running.get("n4")!.stop();
   const [founder, address] = [network.running.get("n1")!, addressOf(keyOf("n4"))];

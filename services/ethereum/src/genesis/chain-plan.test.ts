@@ -19,7 +19,7 @@ function given(file: object, flags: Partial<EthereumSettings> = {}): EthereumSet
   return { ...defaultsOf(settings), genesisFile, ...flags };
 }
 
-const planOf = (file: object, flags?: Partial<EthereumSettings>) => chainPlanOf(given(file, flags), 1);
+const planOf = (file: object, flags?: Partial<EthereumSettings>) => chainPlanOf(given(file, flags));
 const VALIDATORS = [pad("0x94", { size: 20 }), pad("0xc0", { size: 20 }), pad("0x01", { size: 20 })];
 const [ACCOUNT = "0x"] = VALIDATORS;
 
@@ -144,8 +144,8 @@ test("only a development chain allows a transaction any amount of gas", () => {
   assert.throws(() => planOf({}, { chain: "bft", transactionGasLimit }), /at most 300000000/);
 });
 
-test("members compare every parameter of the chain", () => {
-  const usual = fixedSettings(given({}), 3);
+test("the data directory keeps every parameter of the chain", () => {
+  const usual = fixedSettings(given({}));
   const changes: readonly Partial<EthereumSettings>[] = [
     { chainId: 5 },
     { hardfork: "prague" },
@@ -157,7 +157,7 @@ test("members compare every parameter of the chain", () => {
     { emptyBlockPeriod: 2 },
   ];
   for (const flags of changes) {
-    const fixed = fixedSettings(given({}, flags), 3);
+    const fixed = fixedSettings(given({}, flags));
     assert.equal(Object.keys(usual).filter((name) => usual[name] !== fixed[name]).length, 1);
     assert.deepEqual(Object.keys(fixed), Object.keys(usual));
   }
@@ -172,9 +172,9 @@ test("a consortium can add transitions and a later hardfork to its file without 
     { block: 30, validators: [VALIDATORS[1], VALIDATORS[0]] },
   ];
   const later = { config: { ...config, osakaTime: 2_000_000_000, transitions: { qbft } } };
-  const fixed = fixedSettings(given({ config }, flags), 1);
+  const fixed = fixedSettings(given({ config }, flags));
   assert.equal(fixed["--hardfork"], "prague");
-  assert.deepEqual(fixedSettings(given(later, flags), 1), fixed);
+  assert.deepEqual(fixedSettings(given(later, flags)), fixed);
   const { rules, transitions } = planOf(later, flags);
   assert.deepEqual([rules.hardfork, rules.osakaTime], ["prague", 2_000_000_000]);
   const unchanged = { validators: undefined, restart: undefined, gasLimit: undefined, blockPeriodSeconds: 2 };

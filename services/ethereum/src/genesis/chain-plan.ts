@@ -22,7 +22,7 @@ import {
 
 export interface ChainPlan {
   readonly kind: ReturnType<typeof chainKindOf>;
-  /** The initial validators. If the list is empty, they are derived from the names of the cluster's founders. */
+  /** The initial validators. */
   readonly validators: readonly string[];
   readonly rules: ExecutionParameters;
   readonly timing: BlockTiming;
@@ -33,7 +33,7 @@ export interface ChainPlan {
 }
 
 /** @throws ServerError if the genesis file cannot be used, or if two settings contradict each other. */
-export function chainPlanOf(given: EthereumSettings, founderCount: number): ChainPlan {
+export function chainPlanOf(given: EthereumSettings): ChainPlan {
   const file = fileOf(given.genesisFile);
   // A development chain may use a network's file, so that tests run under the network's rules without its validators.
   const isDevelopment = given.chain === "dev";
@@ -42,7 +42,7 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
   const gasLimit = given.blockGasLimit === "" ? "" : BigInt(given.blockGasLimit);
   const timing = timingOf(given, file, isDevelopment);
   const plan = {
-    kind: chainKindOf({ chain: chain ?? "", validators }, founderCount),
+    kind: chainKindOf({ chain: chain ?? "", validators }),
     validators,
     rules: rulesOf(given, file),
     timing,
@@ -56,12 +56,9 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
   return plan;
 }
 
-/**
- * Whether a chain is run by organisations that need not trust each other: its consensus is Byzantine, and its validators
- * have keys of their own.
- */
-export function isConsortium({ kind, validators }: Pick<ChainPlan, "kind" | "validators">): boolean {
-  return (kind === "bft" || kind === "proof-of-stake") && validators.length > 0;
+/** Whether more than two thirds of the validators decide on each block, which is then final at once. */
+export function isByzantine(kind: ChainPlan["kind"]): boolean {
+  return kind === "bft" || kind === "proof-of-stake";
 }
 
 /** Completes block 0 with the defaults that do not depend on the kind of chain, and with those in `usual`. */
@@ -79,12 +76,12 @@ export function genesisOf(
 }
 
 /**
- * Returns the settings that define the chain, by their flags. Members compare them when they connect, and the data
- * directory keeps them, because they cannot change once the chain exists.
+ * Returns the settings that define the chain, by their flags. The data directory keeps them,
+ * because they cannot change once the chain exists.
  */
-export function fixedSettings(given: EthereumSettings, founderCount: number): Readonly<Record<string, string>> {
+export function fixedSettings(given: EthereumSettings): Readonly<Record<string, string>> {
   try {
-    const { kind, validators, rules, timing, genesis } = chainPlanOf(given, founderCount);
+    const { kind, validators, rules, timing, genesis } = chainPlanOf(given);
     const text = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
     return {
       "--chain": kind,
@@ -97,9 +94,7 @@ export function fixedSettings(given: EthereumSettings, founderCount: number): Re
       "--block-gas-limit": String(genesis.gasLimit ?? ""),
       "--block-period": String(timing.blockPeriodSeconds ?? ""),
       "--empty-block-period": String(timing.emptyBlockPeriodSeconds ?? ""),
-      "--genesis-file": isConsortium({ kind, validators })
-        ? withoutLaterChanges(text, rules)
-        : text.replaceAll(/\s/g, ""),
+      "--genesis-file": isByzantine(kind) ? withoutLaterChanges(text, rules) : text.replaceAll(/\s/g, ""),
     };
   } catch {
     // Settings that cannot be used define no chain. The service reports the reason when it starts.

@@ -2,8 +2,8 @@
  * Reads a genesis file in the format of go-ethereum or Besu. Each key either has its effect or is refused.
  * docs/reference/ethereum-genesis.md lists them.
  *
- * The files in this folder import nothing from EthereumJS, because a node compares its settings with the other
- * members' before it loads those optional packages.
+ * The files in this folder import nothing from EthereumJS, because a node checks its settings
+ * before it loads those optional packages.
  */
 
 import type { Genesis, GenesisAccount } from "../execution/genesis-state.ts";

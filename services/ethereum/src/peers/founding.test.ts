@@ -63,3 +63,10 @@ test("a single founder founds only without peers, and another key never does", (
   });
   assert.match(outcomes.join("\n"), /^agreed\n.*--peers may have the chain.*\n.*does not have the key/);
 });
+
+test("a launcher that has created every founder's directory needs nobody's agreement", (t) => {
+  const { founding, dataDir } = create(t);
+  markFounder(dataDir, "all");
+  founding.poll();
+  assert.ok(founding.isAgreed);
+});

@@ -1,10 +1,12 @@
 /**
- * Decides whether a consortium's chain is new, so that a founder with an empty disk may sign at once.
+ * Decides whether a chain is new, so that a founder with an empty disk may sign at once.
  *
  * An empty disk may also replace a lost one, whose votes the key must not contradict. So the node's own operator has to say
  * that the chain is new, with `quorate init`. That alone is not enough, because the command may have been left in a start
  * script. More than two thirds of the founders must say the same, each while it has no blocks. Once the chain runs, faulty
  * validators are too few for that.
+ *
+ * The exception is a chain on one machine, whose launcher has just created all directories, and so knows that the chain is new.
  */
 
 import { isMarkedFounder, unmarkFounder } from "@quorate/host";
@@ -18,6 +20,7 @@ export interface FoundingOptions {
   readonly self: string | undefined;
   /** Whether `--peers` lists other nodes. */
   readonly hasPeers: boolean;
+  /** Whether the chain has more blocks than a minority of the founders could have made. */
   readonly hasBlocks: () => boolean;
   /** Tells the other validators that this node's operator has called the chain new. */
   readonly announce: () => void;
@@ -60,7 +63,8 @@ export class Founding {
     } else {
       announce();
       this.willing.add(self);
-      if (this.isAgreed || 3 * this.willing.size <= 2 * founders.length) return true;
+      const isNew = 3 * this.willing.size > 2 * founders.length || isMarkedFounder(dataDir, "all");
+      if (this.isAgreed || !isNew) return true;
       this.isAgreed = true;
       onAgreed();
     }

@@ -54,13 +54,13 @@ const listed = parsePeers(given.peers)!.filter((peer) => peer.key !== signer.add
 const fallbacks = Object.fromEntries(Object.entries(settings).map(([name, { fallback }]) => [name, fallback]));
 const chosen = { chain: "bft", validators: given.validators.split(","), genesisFile: given.genesisFile ?? "" };
 // The cast is safe because the table has a fallback for each setting.
-const plan = chainPlanOf({ ...fallbacks, ...chosen } as unknown as EthereumSettings, 1);
+const plan = chainPlanOf({ ...fallbacks, ...chosen } as unknown as EthereumSettings);
 
 async function startNode(): Promise<NetworkNode> {
   const { chain } = await startService(
     ethereum,
     ({ node, group, dataDir }) => {
-      const consortium = { dataDir, founders: plan.validators };
+      const founding = { dataDir, founders: plan.validators };
       const own = new NetworkNode({
         node,
         ids: [group.id, group.id + 1],
@@ -71,7 +71,8 @@ async function startNode(): Promise<NetworkNode> {
         stateHistory: 0,
         validators: plan.validators,
         key,
-        peering: { listenAt: ANY_PORT, host: ANY_PORT.host, listed, acceptsFollowers: false, consortium },
+        peering: { listenAt: ANY_PORT, host: ANY_PORT.host, listed, acceptsFollowers: false, founding },
+        isNewcomer: false,
         origins: [],
         tls: undefined,
         version: "hostile",
@@ -169,4 +170,4 @@ const strangers = await Promise.all(
 );
 await until("the attacker is connected", () => node.stats()["unlinkedValidators"] === 0, 120_000);
 console.log("attacking");
-if (attack.flood !== undefined) flood(node, [node["overlay"]["links"]!, ...strangers], attack.flood);
+if (attack.flood !== undefined) flood(node, [node["overlay"]["links"], ...strangers], attack.flood);

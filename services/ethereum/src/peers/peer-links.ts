@@ -1,5 +1,5 @@
 /**
- * Decides with which nodes outside a cluster this node is connected, and what each of them may use up.
+ * Decides with which nodes this node is connected, and what each of them may use up.
  *
  * A validator is known by its key, and is named `validator:0x…`. A node with a key keeps a link to each peer whose key its
  * operator has listed, and accepts links from all validators. A link carries both directions, so one of two is enough.
@@ -89,6 +89,8 @@ export class PeerLinks {
   private readonly strangers = new Budget(OF_STRANGERS);
   /** It is undefined while the node neither makes nor accepts connections. */
   private ticking: NodeJS.Timeout | undefined;
+  /** The listed addresses from which a test has cut this node off. */
+  private separated: readonly NodeId[] = [];
   private isClosed = false;
 
   constructor(options: LinkOptions) {
@@ -126,6 +128,12 @@ export class PeerLinks {
     if (keys.length === former.size && keys.every((key) => former.has(key))) return;
     this.validators = new Map(keys.map((key) => [key, former.get(key) ?? new Budget(OF_VALIDATOR)]));
     for (const link of this.links.keys()) this.receiveFrom(link);
+    this.closeUnwanted();
+  }
+
+  /** Simulates a network partition for tests: keeps no link to exactly these listed peers, whichever side dials. */
+  separate(addresses: readonly NodeId[]): void {
+    this.separated = addresses;
     this.closeUnwanted();
   }
 
@@ -270,6 +278,7 @@ export class PeerLinks {
   /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */
   private closeUnwanted(): void {
     this.destroy((link) => this.links.get(link)! >= SILENT_TICKS || this.refusalOf(link) !== undefined);
+    this.destroy(({ address }) => this.separated.includes(address));
     const strangers = [...this.links.keys()].filter((link) => this.isStranger(link));
     const { strangersMax = STRANGERS_MAX } = this.options;
     if (strangers.length > strangersMax) {

@@ -45,7 +45,7 @@ export class LevelStore implements Store {
         code: "configuration",
         reason:
           `the chain in ${path} cannot be opened: ${reason}. ` +
-          "If it is damaged, move the whole data directory away and let the member rejoin, or replace the chain's directory by a copy from another member, which is stopped while it is copied",
+          "If it is damaged, move the whole data directory away, and the node downloads the chain from its peers",
       });
     }
     return new LevelStore(database);

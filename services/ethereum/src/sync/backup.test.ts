@@ -33,8 +33,8 @@ test("a backup leaves out the record that allows a validator's key to sign", asy
 
 test("two restores of one backup name different restarts", async (t) => {
   const first = { timestamp: 0, payload: new Uint8Array() };
-  const { genesis, byzantineState } = createEngine({ kind: "bft", validators: ["a"], signer: undefined, first });
-  const checkpoint = checkpointing({ block: genesis, state: byzantineState(), updates: [] });
+  const { genesis, engine } = createEngine({ kind: "bft", validators: ["a"], signer: undefined, first });
+  const checkpoint = checkpointing({ block: genesis, state: engine.tree.head.state, updates: [] });
   const entries = { next: () => Promise.resolve([]), close: () => Promise.resolve() };
   const founding = { flags: "", genesisFile: "", isConsortium: true };
   const restoredName = async () => {

@@ -26,7 +26,7 @@ export interface Founding {
   readonly flags: string;
   /** The contents of the genesis file, or "" if the chain has none. */
   readonly genesisFile: string;
-  /** Whether the chain's nodes are independent, so that a restored validator waits for its operator before it signs. */
+  /** Whether the chain's consensus is Byzantine, so that a restored validator needs a declared restart before it signs. */
   readonly isConsortium: boolean;
 }
 
@@ -114,7 +114,7 @@ export async function restore(
       `If no node has the chain any more, ${restartAdvice(height, name)}.`,
       "The other organisations then start on empty directories, and each runs quorate chain resume.",
     );
-  }
+  } else advice.push("If no other node has the chain any more, run quorate chain resume at each validator.");
   return advice.join(" ");
 }
 

@@ -10,19 +10,15 @@ import {
   BoundedMap,
   bytes,
   type Codec,
-  type Context,
   encode,
   list,
   type NodeId,
   OneAtATime,
-  type Process,
-  type RequestId,
   strict,
   text,
   uint,
   uintBelow,
   union,
-  type VocabularyOf,
 } from "@quorate/kernel";
 
 import type { OpenExecution } from "../consensus/consensus-link.ts";
@@ -194,34 +190,5 @@ export class Downloads {
       else items.push(encode(blockCodec, wanted.type === "headers" ? withoutPayload(found) : found));
     }
     return items;
-  }
-}
-
-interface Addressed {
-  readonly node: NodeId;
-  readonly message: DownloadMessage;
-}
-
-export type RelayVocabulary = VocabularyOf<{
-  Message: DownloadMessage;
-  Request: Addressed;
-  Response: "done";
-  Output: Addressed;
-}>;
-
-/**
- * Carries download messages to and from the other members. It is a separate process, because only processes that the
- * node hosts can use the links between members.
- */
-export class Relay implements Process<RelayVocabulary> {
-  onStart(): void {}
-
-  onRequest(ctx: Context<RelayVocabulary>, id: RequestId, { node, message }: Addressed): void {
-    ctx.send(node, message);
-    ctx.reply(id, "done");
-  }
-
-  onMessage(ctx: Context<RelayVocabulary>, node: NodeId, message: DownloadMessage): void {
-    ctx.output({ node, message });
   }
 }

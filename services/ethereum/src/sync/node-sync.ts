@@ -3,7 +3,7 @@
  *
  * - A node that restarts, or that founds the chain, needs nothing.
  * - A restored node has a full store, but its engine has an empty log. The engine skips to the store's checkpoint.
- * - A newcomer (a new member, a member with a new disk, or a follower) downloads a recent state, and its engine skips to
+ * - A newcomer (a new validator, a validator with a new disk, or a follower) downloads a recent state, and its engine skips to
  *   that. It then executes the earlier blocks in the background, unless it prunes. If it has a validator's key, it
  *   abstains until it cannot contradict what that key has signed on another disk.
  *
@@ -60,8 +60,8 @@ export interface NodeSyncOptions extends Pick<DownloadOptions, "originOf"> {
   readonly link: ConsensusLink;
   /** The address of this node's validator key, if its blocks are signed with one. */
   readonly address: string | undefined;
-  /** Whether the chain may have run before this node had its disk. It returns undefined while that is not known. */
-  readonly isNewcomer: () => boolean | undefined;
+  /** Whether the chain may have run before this node had its disk. */
+  readonly isNewcomer: () => boolean;
   /**
    * A newcomer starts this many blocks behind its sources. That must be enough to make a block final. It also leaves some
    * recent blocks for the node to execute, whose receipts clients need to estimate fees.
@@ -195,15 +195,12 @@ export class NodeSync {
     const { engine, ask, isNewcomer, onReady, node } = this.options;
     const { signal } = this.stopping;
     const isEmpty = engine.tree.isEmpty;
-    if (isEmpty || this.isAbstaining) {
-      while (isNewcomer() === undefined && !signal.aborted) await pause(POLL_MS);
-    }
-    if (isNewcomer() === false) await this.resumeSigning();
+    if (!isNewcomer()) await this.resumeSigning();
     if (this.isAbstaining && !signal.aborted) {
       node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
-    if (isNewcomer() === true && isEmpty && !(await this.download(execution))) return;
+    if (isNewcomer() && isEmpty && !(await this.download(execution))) return;
     if (signal.aborted) return;
     this.isReady = true;
     onReady();
@@ -226,7 +223,7 @@ export class NodeSync {
     const { signal } = this.stopping;
     if (this.isMisled) return false;
     this.isDownloading = true;
-    const found = await this.newcomer!.download(() => this.options.isNewcomer() === false);
+    const found = await this.newcomer!.download(() => !this.options.isNewcomer());
     this.isDownloading = false;
     if (found === undefined) return false;
     const { checkpoint, blocks } = found;

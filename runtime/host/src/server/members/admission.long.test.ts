@@ -287,7 +287,7 @@ test("where a majority may found the cluster, a late founder's disk is entered i
   await first.group.execute(utf8("early"), { timeoutMs: 40_000 });
   const { node, group } = await start("n3");
   await cluster.votes("n3");
-  assert.deepEqual([node.hasFirstDisk, group.disks.voters.includes("n3")], [true, false]);
+  assert.deepEqual([node.standing?.isFirstDisk, group.disks.voters.includes("n3")], [true, false]);
   await cluster.stop("n1");
   assert.equal(await group.execute(utf8("late"), { timeoutMs: 40_000 }), 1);
 });

@@ -34,16 +34,20 @@ const REJECTED = "REJECTED";
 const ORIGIN = "origin.json";
 const SET_ASIDE = "set-aside-";
 
-/** Durably allows the node of a directory to found a cluster, once. */
-export function markFounder(dataDir: string): void {
+/**
+ * Durably allows the node of a directory to found a cluster, once.
+ * @param speaksFor - `all` says that the caller creates every founder's directory, so an independent node need not ask the others.
+ */
+export function markFounder(dataDir: string, speaksFor: "" | "all" = ""): void {
   fs.mkdirSync(dataDir, { recursive: true });
   fs.rmSync(path.join(dataDir, JOINS), { force: true });
-  fs.writeFileSync(path.join(dataDir, INIT_NAME), "");
+  fs.writeFileSync(path.join(dataDir, INIT_NAME), speaksFor);
   syncDirectorySync(dataDir);
 }
 
-export function isMarkedFounder(dataDir: string): boolean {
-  return fs.existsSync(path.join(dataDir, INIT_NAME));
+export function isMarkedFounder(dataDir: string, speaksFor?: "all"): boolean {
+  const file = path.join(dataDir, INIT_NAME);
+  return fs.existsSync(file) && (speaksFor === undefined || fs.readFileSync(file, "utf8") === speaksFor);
 }
 
 /** Takes back {@link markFounder}, once there is nothing left to found. */

@@ -14,7 +14,6 @@ export interface Environment {
   /** Add this to {@link processMs} to get the cluster's time of day. */
   readonly clockOffsetMs: number;
   readonly isClockUnchecked: boolean;
-  readonly hasFirstDisk?: boolean | undefined;
 }
 
 /** A batch of byte arrays from a long sequence that the thread generates: a checkpoint, or a snapshot for a backup. */

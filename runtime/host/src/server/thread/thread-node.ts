@@ -31,10 +31,7 @@ import {
 } from "./messages.ts";
 
 /** The part of a node that a service can use, whether it runs in the main thread or in a worker. */
-export interface ServiceNode extends Pick<
-  Node,
-  "name" | "turn" | "logger" | "peers" | "hasFirstDisk" | "replicate" | "host"
-> {
+export interface ServiceNode extends Pick<Node, "name" | "turn" | "logger" | "peers" | "replicate" | "host"> {
   readonly warnings: PeerWarnings;
   readonly clock: Pick<Node["clock"], "now" | "wallMs" | "isUnchecked">;
   readonly metrics: Pick<Node["metrics"], "registry" | "noted">;
@@ -112,10 +109,6 @@ export class ThreadNode implements ServiceNode {
 
   get peers(): ReadonlyMap<NodeId, boolean> {
     return this.environment.peers;
-  }
-
-  get hasFirstDisk(): boolean | undefined {
-    return this.environment.hasFirstDisk;
   }
 
   /** Stops all processes, and reports the error to the node. */

@@ -25,7 +25,6 @@ import { type FromThread, processMs, type Slice, type ToThread } from "./message
 export interface ThreadSurroundings {
   readonly node: {
     readonly peers: ReadonlyMap<NodeId, boolean>;
-    readonly hasFirstDisk: boolean | undefined;
     readonly clock: ClusterClock;
     readonly metrics: NodeMetrics;
     readonly warnings: PeerWarnings;
@@ -106,9 +105,9 @@ export class ThreadProcesses {
    * exited.
    */
   poll(): Promise<void> {
-    const { peers, hasFirstDisk, clock } = this.surroundings.node;
+    const { peers, clock } = this.surroundings.node;
     const time = { clockOffsetMs: clock.wallMs() - processMs(), isClockUnchecked: clock.isUnchecked };
-    return this.far.call("poll", { peers, hasFirstDisk, ...time }).catch(() => {});
+    return this.far.call("poll", { peers, ...time }).catch(() => {});
   }
 
   /** Stops polling. Call this when the thread has exited. */
