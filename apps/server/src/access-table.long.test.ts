@@ -32,6 +32,11 @@ const NODE_RULES = {
   operator: `/backup /consensus/move /consensus/refresh /members/add /members/promote /members/resume /members/step-down /members/remove /members/update
     /members/claim /consensus/defrag`,
 };
+/** An independent node has backups, and tells an operator who tries to change its members why it has none. */
+const INDEPENDENT_RULES = {
+  anonymous: NODE_RULES.anonymous,
+  operator: "/backup /members/add /members/promote /members/step-down /members/remove /members/update /members/claim",
+};
 
 function filesOf(t: TestContext): (content: string) => string {
   const directory = temporaryDirectory(t);
@@ -80,9 +85,13 @@ async function ownRoutes(address: string): Promise<readonly RouteSet[]> {
   const [refusal] = await once(http.get(`http://${address}/unknown`, { headers }), "response");
   const upgrades = (await text(refusal as http.IncomingMessage)).match(/(?<= )\/\S*/g) ?? [];
   const admits = byStatus(address);
-  // A node that runs no replicated service offers no built-in operations.
-  const { groups } = (await (await fetch(`http://${address}/status`)).json()) as { groups: unknown[] };
-  const rules = groups.length > 0 ? NODE_RULES : { anonymous: NODE_RULES.anonymous };
+  const status = (await (await fetch(`http://${address}/status`)).json()) as {
+    groups: unknown[];
+    independence?: string;
+  };
+  // A member that runs no replicated service offers no built-in operations.
+  const ofMember = status.groups.length > 0 ? NODE_RULES : { anonymous: NODE_RULES.anonymous };
+  const rules = status.independence === undefined ? ofMember : INDEPENDENT_RULES;
   return [
     { port: "http", routes: await pathsAt(address), rules, admits },
     { port: "http websocket", routes: upgrades, rules: {}, admits },
@@ -129,8 +138,8 @@ async function walk(t: TestContext, running: string, declared: readonly Declared
   const sets = [...(await ownRoutes(addresses["http"]!)), ...opened.flat()];
 
   await t.test("each port and route has a rule, and each rule a route", () => {
-    // The peer port has no routes. It is for members, which authenticate with their own certificates.
-    const ports = new Set(["peer", ...sets.map(({ port }) => port.split(" ")[0])]);
+    // The peer ports have no routes. They are for other nodes, which authenticate with their own certificates or keys.
+    const ports = new Set(["peer", "ethereum-peer", ...sets.map(({ port }) => port.split(" ")[0])]);
     const served = sets.flatMap(({ port, routes = [] }) => Array.from(routes, (route) => `${port} ${route}`));
     const ruled = sets.flatMap((set) => rulesOf(set).map(([route]) => `${set.port} ${route}`));
     const missing = [

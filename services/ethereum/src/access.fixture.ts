@@ -38,15 +38,19 @@ const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sendUnsignedTra
   eth_signTypedData_v4 personal_sign ${EVM.replaceAll(/\w+/g, "evm_$&")} ${`${CONTROLS} ${EVM}`.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
 const OPERATIONS = "blocks block account proof validators stake vote resume".replaceAll(/\w+/g, "/ethereum/$&");
 
-export const access: AccessTable = tableOf("proof-of-authority", `${PUBLIC} hardhat_metadata hardhat_setBalance`);
-/** On a development chain, any client may also send from every account and change the state directly. */
-export const developmentChain: AccessTable = tableOf("dev", `${PUBLIC} ${DEVELOPMENT}`);
+/** Only a development chain runs beside other services. Any client may send from its accounts, and change its state directly. */
+export const access: AccessTable = tableOf({ chain: "dev" }, `${PUBLIC} ${DEVELOPMENT}`);
+/** This variant uses proof of work, because such a node serves clients without a key and without peers. */
+export const independentNode: AccessTable = tableOf(
+  { chain: "proof-of-work", validators: `0x${"1".repeat(40)}` },
+  `${PUBLIC} hardhat_metadata hardhat_setBalance`,
+);
 
 type Send = (request: object) => Promise<string>;
 
-function tableOf(chain: string, methods: string): AccessTable {
+function tableOf(flags: Readonly<Record<string, string>>, methods: string): AccessTable {
   return (t) => ({
-    flags: { chain },
+    flags,
     open: async ({ http = "", ethereum = "" }) => {
       const socket = new WebSocket(`ws://${ethereum}`);
       atEnd(t, () => socket.terminate());
