@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { test, type TestContext } from "node:test";
 
 import { DevelopmentNode } from "@quorate/ethereum";
@@ -62,6 +63,7 @@ test("the first block has the code of Multicall.sol", async (t) => {
 
 test("each function of the contract answers as that of Multicall3", async (t) => {
   const client = await start(t);
+  const require = createRequire(import.meta.url);
   const constants = require.resolve("viem").replace("index.js", "constants/contracts.js");
   const { multicall3Bytecode: bytecode } = require(constants) as { multicall3Bytecode: Hex };
   const hash = await client.deployContract({ abi: [], bytecode });
