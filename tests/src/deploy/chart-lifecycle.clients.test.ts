@@ -149,7 +149,7 @@ async function grows(): Promise<void> {
   assert.deepEqual(await stable(), earlier, "the secrets and the pods' template are unchanged");
   for (const pod of ADDED) {
     await kubelet.process(pod).prints(/is waiting for a valid response from a member/);
-    assert.deepEqual(fs.readdirSync(kubelet.claim(`data-${pod}`)), ["lost+found"]);
+    assert.deepEqual(fs.readdirSync(kubelet.claim(`data-${pod}`)), ["compile-cache", "lost+found"]);
   }
   await start(...FOUNDERS);
   await areVoters([...FOUNDERS, ...ADDED]);
