@@ -280,7 +280,8 @@ export class MemberList {
   removeOld(now: number): readonly MemberEvent[] {
     const { reconnectTimeoutMs, tombstoneMs, intentMs } = this.config;
     const events: MemberEvent[] = [];
-    for (const [name, { status, goneAt }] of this.entries) {
+    for (const name of this.gone) {
+      const { status, goneAt } = this.entries.get(name)!;
       if (now - goneAt > (status === "failed" ? reconnectTimeoutMs : tombstoneMs)) {
         events.push(...this.remove(name));
       }

@@ -28,7 +28,7 @@ export class BroadcastQueue {
    * the next one to send.
    */
   private readonly tiers: Broadcast[][] = [];
-  private readonly byKey: Map<string, { readonly tier: number; readonly broadcast: Broadcast }> = new Map();
+  private readonly byKey: Map<string, Broadcast> = new Map();
   private order = 0;
 
   get size(): number {
@@ -41,16 +41,20 @@ export class BroadcastQueue {
 
   put(key: string, part: Part, bytes: number): void {
     this.remove(key);
-    this.insert(0, Object.freeze({ key, order: this.order++, bytes, part }));
+    const broadcast = Object.freeze({ key, order: this.order++, bytes, part });
+    this.byKey.set(key, broadcast);
+    this.insert(0, broadcast);
   }
 
   remove(key: string): void {
-    const entry = this.byKey.get(key);
-    if (entry === undefined) return;
-    const { tier, broadcast } = entry;
-    const entries = this.tiers[tier]!;
-    entries.splice(countUpTo(entries, entries.length, broadcast.bytes, broadcast.order) - 1, 1);
-    this.byKey.delete(broadcast.key);
+    const broadcast = this.byKey.get(key);
+    if (broadcast === undefined) return;
+    this.byKey.delete(key);
+    // Search for its tier, because recording that at each transmission would cost far more than these rare searches.
+    for (const entries of this.tiers) {
+      const at = countUpTo(entries, entries.length, broadcast.bytes, broadcast.order) - 1;
+      if (entries[at]?.order === broadcast.order) return void entries.splice(at, 1);
+    }
   }
 
   /** Drops the messages with the most transmissions until `max` are left. Returns how many it dropped. */
@@ -85,7 +89,8 @@ export class BroadcastQueue {
         end = countUpTo(entries, end - 1, left - PART_OVERHEAD, Infinity);
       }
     }
-    for (const [tier, broadcast] of again) this.insert(tier, broadcast);
+    // They were taken from the ends of their tiers, so in reverse order most of them can be appended to the next ones.
+    for (const [tier, broadcast] of again.toReversed()) this.insert(tier, broadcast);
     return left;
   }
 
@@ -95,7 +100,6 @@ export class BroadcastQueue {
     const at = countUpTo(entries, entries.length, broadcast.bytes, broadcast.order);
     if (at === entries.length) entries.push(broadcast);
     else entries.splice(at, 0, broadcast);
-    this.byKey.set(broadcast.key, { tier, broadcast });
   }
 }
 
@@ -106,8 +110,8 @@ export class BroadcastQueue {
 function countUpTo(entries: readonly Broadcast[], end: number, bytes: number, order: number): number {
   let low = 0;
   let high = end;
-  while (low < high) {
-    const middle = (low + high) >> 1;
+  // The search begins with the last entry, because the answer is usually `end`.
+  for (let middle = end - 1; low < high; middle = (low + high) >> 1) {
     const entry = entries[middle]!;
     if (entry.bytes < bytes || (entry.bytes === bytes && entry.order <= order)) low = middle + 1;
     else high = middle;

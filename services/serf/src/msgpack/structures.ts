@@ -1,10 +1,12 @@
 /** Composite MessagePack values: records, lists and maps. */
 
+import type { Reader } from "@quorate/kernel";
+
 import {
   arrayHead,
   mapHead,
   type Pack,
-  type PackWriter,
+  PackWriter,
   readArrayHead,
   readMapHead,
   skip,
@@ -23,34 +25,47 @@ export type PackFields<T> = {
  */
 export function record<T extends object>(fields: PackFields<T>): Pack<T> {
   const entries = Object.entries<readonly [string, Pack<unknown>]>(fields)
-    .map(([key, [name, pack]]) => ({ key, name, pack }))
+    .map(([key, [name, pack]]) => ({ key, name, pack, encodedName: [...packed(new PackWriter("old"), text, name)] }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const byName = new Map(entries.map((entry) => [entry.name, entry]));
+  const sent = entries.filter(({ name }) => name !== "");
   const zero = Object.fromEntries(entries.map(({ key, pack }) => [key, pack.zero]));
   return {
     // The mapped type above guarantees that `fields` has exactly the keys of T.
-    zero: Object.freeze(zero) as T,
+    zero: Object.freeze({ ...zero }) as T,
     write(writer, value) {
       const source = value as { readonly [key: string]: unknown };
       let pairs = 0;
-      for (const { key, pack } of entries) if (pack.omits?.(source[key]) !== true) pairs++;
+      for (const { key, pack } of sent) if (pack.omits?.(source[key]) !== true) pairs++;
       mapHead(writer, pairs);
-      for (const { key, name, pack } of entries) {
-        if (pack.omits?.(source[key]) === true) continue;
-        text.write(writer, name);
-        pack.write(writer, source[key]);
+      for (const { key, encodedName, pack } of sent) {
+        const field = source[key];
+        if (pack.omits?.(field) === true) continue;
+        for (const byte of encodedName) writer.byte(byte);
+        pack.write(writer, field);
       }
     },
     read(reader) {
       const value: { [key: string]: unknown } = { ...zero };
-      for (let pairs = readMapHead(reader); pairs > 0; pairs--) {
-        const entry = byName.get(text.read(reader));
+      const pairs = readMapHead(reader);
+      for (let at = 0; at < pairs; at++) {
+        // Agents send the fields in order, so the name need not be decoded if it is the expected one.
+        const expected = sent[at];
+        const entry = expected && takeBytes(reader, expected.encodedName) ? expected : byName.get(text.read(reader));
         if (entry === undefined) skip(reader);
         else value[entry.key] = entry.pack.read(reader);
       }
       return value as T;
     },
   };
+}
+
+/** Consumes `expected` if the input continues with it, and returns whether it does. */
+function takeBytes(reader: Reader, expected: readonly number[]): boolean {
+  const { bytes, offset } = reader;
+  for (let i = 0; i < expected.length; i++) if (bytes[offset + i] !== expected[i]) return false;
+  reader.offset += expected.length;
+  return true;
 }
 
 /** A field that is omitted if it is undefined (Go's `omitempty`). */
@@ -136,5 +151,5 @@ export function mapped<T, Wire>(wire: Pack<Wire>, to: (value: T) => Wire, from: 
 
 /** A constant field, such as a union's `type` tag. It is not transmitted, and is filled in when decoding. */
 export function is<const T extends string>(value: T): readonly [name: string, pack: Pack<T>] {
-  return ["", { zero: value, omits: () => true, write: () => {}, read: (reader) => (skip(reader), value) }];
+  return ["", { zero: value, write: () => {}, read: (reader) => (skip(reader), value) }];
 }

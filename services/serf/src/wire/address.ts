@@ -3,6 +3,8 @@
  * port.
  */
 
+import { isIPv4 } from "node:net";
+
 import { MalformedInput } from "@quorate/kernel";
 import { formatIp, parseIp } from "@quorate/net/ip";
 
@@ -38,6 +40,7 @@ export function endpointOf(address: string): Endpoint {
 
 /** Formats an endpoint as `ip:port`. An IPv4-mapped IPv6 address becomes an IPv4 address. */
 export function addressOf({ ip, port }: Endpoint): string {
+  if (ip.length === 4) return `${ip[0]}.${ip[1]}.${ip[2]}.${ip[3]}:${port}`;
   const host = ipText(ip);
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -56,7 +59,18 @@ export function ipText(ip: Uint8Array): string {
  * @throws MalformedInput if `host` is not an IP address.
  */
 export function ipBytes(host: string): Uint8Array {
+  // Most gossip carries an IPv4 address, which the general parser reads ten times more slowly.
+  if (isIPv4(host)) return ipv4Bytes(host);
   const ip = parseIp(host);
   if (ip === undefined) throw new MalformedInput(`${host} is not an IP address`);
   return Uint8Array.from(ip.toByteArray());
+}
+
+function ipv4Bytes(host: string): Uint8Array {
+  const ip = new Uint8Array(4);
+  for (let i = 0, at = 0; i < host.length; i++) {
+    if (host[i] === ".") at++;
+    else ip[at] = 10 * ip[at]! + host.charCodeAt(i) - 0x30;
+  }
+  return ip;
 }

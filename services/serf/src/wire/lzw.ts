@@ -25,15 +25,20 @@ const SLOTS = 1 << 14;
  */
 const table = new Uint32Array(SLOTS);
 
+/** The output of both directions. It is reused, because growing a new buffer costs more than filling it. */
+const output = new Writer();
+
 /** Compresses data. The result may be longer than `input`. */
 export function compress(input: Uint8Array): Uint8Array {
+  output.length = 0;
   const bits = new BitWriter();
   let next = END;
   let width = FIRST_WIDTH;
   let code = NONE;
   table.fill(0);
   bits.put(CLEAR, width);
-  for (const byte of input) {
+  for (let i = 0; i < input.length; i++) {
+    const byte = input[i]!;
     if (code === NONE) {
       code = byte;
       continue;
@@ -80,7 +85,6 @@ function slotOf(key: number): number {
 }
 
 class BitWriter {
-  private readonly writer = new Writer();
   private held = 0;
   private count = 0;
 
@@ -88,15 +92,15 @@ class BitWriter {
     this.held |= value << this.count;
     this.count += width;
     while (this.count >= 8) {
-      this.writer.byte(this.held & 0xff);
+      output.byte(this.held & 0xff);
       this.held >>>= 8;
       this.count -= 8;
     }
   }
 
   finish(): Uint8Array {
-    if (this.count > 0) this.writer.byte(this.held & 0xff);
-    return this.writer.finish();
+    if (this.count > 0) output.byte(this.held & 0xff);
+    return output.finish();
   }
 }
 
@@ -107,7 +111,6 @@ class BitWriter {
 const prefixes = new Uint16Array(CODES);
 const suffixes = new Uint8Array(CODES);
 const chain = new Uint8Array(CODES);
-const output = new Writer();
 
 /** A limit on decompression: how many more bytes the received data may expand to. */
 export interface ExpansionBudget {
@@ -176,7 +179,9 @@ function expand(input: Uint8Array, limit: number): Uint8Array {
       output.length = limit;
       throw new MalformedInput("expands beyond the limit");
     }
-    output.raw(chain.subarray(start));
+    // Most codes stand for a few bytes, which a loop copies faster than a view could be made.
+    output.reserve(CODES - start);
+    while (start < CODES) output.bytes[output.length++] = chain[start++]!;
 
     if (last !== NONE) {
       prefixes[next] = last;

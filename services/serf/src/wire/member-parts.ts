@@ -17,6 +17,7 @@ import type {
   Suspect,
   Versions,
 } from "@quorate/gossip";
+import { VERSIONS } from "@quorate/gossip";
 import { MalformedInput, Reader } from "@quorate/kernel";
 
 import {
@@ -24,7 +25,6 @@ import {
   bytes,
   float,
   is,
-  kept,
   list,
   mapped,
   nullableBytes,
@@ -131,11 +131,25 @@ const NO_VERSIONS: Versions = Object.freeze([0, 0, 0, 0, 0, 0] as const);
  */
 const versions: Pack<Versions> = {
   zero: NO_VERSIONS,
-  write: (writer, value) => bytes.write(writer, Uint8Array.from(value)),
+  write: (writer, value) => bytes.write(writer, new Uint8Array(value)),
   read(reader) {
-    const [a, b, c, d, e, f] = bytes.read(reader);
-    if (f === undefined) return NO_VERSIONS;
-    return [a!, b!, c!, d!, e!, f];
+    const read = bytes.read(reader);
+    // Nearly all members have our own versions. They share one array, because each member lists all others.
+    if (VERSIONS.every((version, i) => version === read[i])) return VERSIONS;
+    const [a, b, c, d, e, f] = read;
+    return f === undefined ? NO_VERSIONS : [a!, b!, c!, d!, e!, f];
+  },
+};
+
+let lastMetadata = bytes.zero;
+
+/** A member's encoded tags. A run of members with the same tags shares one copy, which is then also decoded only once. */
+const metadata: Pack<Uint8Array> = {
+  ...bytes,
+  read(reader) {
+    const read = bytes.read(reader);
+    const isSame = read.length === lastMetadata.length && read.every((byte, i) => byte === lastMetadata[i]);
+    return isSame ? lastMetadata : (lastMetadata = new Uint8Array(read));
   },
 };
 
@@ -154,11 +168,12 @@ export const alive: Pack<Alive> = mapped(
     ip: ["Addr", bytes],
     port: ["Port", u16],
     incarnation: ["Incarnation", u32],
-    meta: ["Meta", kept],
+    meta: ["Meta", metadata],
     versions: ["Vsn", versions],
   }),
   ({ node, address, incarnation, meta, versions: vsn }) => {
-    return { node, ...endpointOf(address), incarnation, meta, versions: vsn };
+    const { ip, port } = endpointOf(address);
+    return { node, ip, port, incarnation, meta, versions: vsn };
   },
   ({ node, ip, port, incarnation, meta, versions: vsn }) => {
     const address = addressOf({ ip, port });
@@ -191,12 +206,17 @@ export const member: Pack<MemberRecord> = mapped(
     ip: ["Addr", bytes],
     port: ["Port", u16],
     incarnation: ["Incarnation", u32],
-    meta: ["Meta", kept],
+    meta: ["Meta", metadata],
     versions: ["Vsn", versions],
     state: ["State", state],
   }),
-  ({ address, ...rest }) => ({ ...rest, ...endpointOf(address) }),
-  ({ ip, port, meta, ...rest }) => ({ ...rest, address: addressOf({ ip, port }), meta }),
+  ({ name, address, incarnation, meta, versions: vsn, state: of }) => {
+    const { ip, port } = endpointOf(address);
+    return { name, ip, port, incarnation, meta, versions: vsn, state: of };
+  },
+  ({ name, ip, port, incarnation, meta, versions: vsn, state: of }) => {
+    return { name, address: addressOf({ ip, port }), incarnation, meta, versions: vsn, state: of };
+  },
 );
 
 /** Serf's network coordinate, which acks carry as their payload. */
