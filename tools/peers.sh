@@ -32,6 +32,7 @@ declare -A recipes=(
   [guide-types]="from_npm @types/better-sqlite3@7 @types/express@5 @types/react@19" # For compiling the guides.
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [hashicorp-raft]="hashicorp_raft_from_source trixie $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
+  [hashicorp-serf]="hashicorp_serf_from_source trixie $(git hash-object bench/hashicorp-serf/main.go)" # For bench/.
   [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [hocuspocus-redis]="from_npm @hocuspocus/server@4.8.0 @hocuspocus/extension-database@4.7.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
@@ -77,7 +78,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(debian-host etcd-load etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
+on_request=(debian-host etcd-load etcd-tests flink hashicorp-{raft,serf} kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
 on_request+=({mariadb,mysql,postgres}-{oldest,newest} graphile-worker postgres-14 verrou)
 
 debian_packages=(
@@ -213,6 +214,15 @@ hashicorp_raft_from_source() {
   use_debian_suite "$1" deb
   unpack_go_packages golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
   run_go build -o member "$root/bench/hashicorp-raft/main.go"
+  rm -r apt usr
+}
+
+# Builds Serf 0.10.1's agent, and the `members` program of bench/hashicorp-serf. The second argument forces a rebuild when the source changes.
+hashicorp_serf_from_source() {
+  use_debian_suite "$1" deb
+  unpack_go_packages golang-github-hashicorp-serf-dev
+  run_go build -o serf github.com/hashicorp/serf/cmd/serf
+  run_go build -o members "$root/bench/hashicorp-serf/main.go"
   rm -r apt usr
 }
 

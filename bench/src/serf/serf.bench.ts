@@ -13,6 +13,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { COMMAND } from "@quorate/testkit/node-process";
+import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 
 import { cpuSeconds, residentMegabytes } from "../clusters.ts";
@@ -57,10 +58,11 @@ async function watch(name: string, pids: readonly number[]): Promise<void> {
   samples.add(name, "memory of an idle agent", median(residentMegabytes(pids)), "MB");
 }
 
+installPeer("hashicorp-serf");
 for (let round = 0; round < ROUNDS; round++) {
   try {
     const ours = await startCluster(process.execPath, COMMAND, "agent");
-    const theirs = await startCluster("serf", "agent");
+    const theirs = await startCluster(peerFile("hashicorp-serf", "serf"), "agent");
     await Promise.all([watch(OURS, ours), watch("Serf", theirs)]);
   } finally {
     await Promise.all(agents.splice(0).map((agent) => agent.killed()));

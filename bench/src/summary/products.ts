@@ -37,7 +37,6 @@ function npmVersion(manifest: string): string {
   return (JSON.parse(readFileSync(manifest, "utf8")) as { readonly version: string }).version.replace(/^v/, "");
 }
 
-const debianVersion = (name: string): string => versionFrom("dpkg-query", "--show", name);
 const peerVersion = (peer: string, name: string): string =>
   npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
 const libraryVersion = (name: string): string =>
@@ -107,8 +106,9 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   serf: {
     name: "Serf agent",
     benchmarks: ["serf"],
-    needs: ["debian"],
-    peers: () => ({ Serf: `Serf ${debianVersion("serf")}` }),
+    needs: ["hashicorp-serf"],
+    // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
+    peers: () => ({ Serf: "Serf 0.10.1" }),
   },
   chubby: { name: "Chubby", benchmarks: ["chubby"], needs: ["etcd"], peers: etcd },
   raft: {
