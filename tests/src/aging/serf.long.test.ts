@@ -12,9 +12,11 @@ const MESSAGES = 30;
 test("Serf does not grow", async (t) => {
   const agents: SerfAgent[] = [];
   t.after(() => Promise.all(agents.map((agent) => agent.close({ timeoutMs: 0 }))));
-  for (const name of ["a", "b", "c"]) {
+  // Gossip must keep up with the messages, or its queues would grow until they reach their limit. A period's messages take about
+  // 23 packets at each agent. With three others and the `local` profile, an agent can send 45 in that time.
+  for (const name of ["a", "b", "c", "d"]) {
     const seeds = agents.map(({ address }) => address);
-    agents.push(await SerfAgent.start({ name, listen: "127.0.0.1:0", seeds }));
+    agents.push(await SerfAgent.start({ name, listen: "127.0.0.1:0", seeds, profile: "local" }));
   }
   let heard = 0;
   for (const agent of agents) agent.onQuery("load", () => "1");
