@@ -83,7 +83,8 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
   if (participant === undefined) {
     return new QuorateError("aborted", `${OUTCOME}: ${messageOf(error)}`, "never", { cause: error });
   }
-  return isObjection ? error : new ParticipantError(participant, messageOf(error), error);
+  // A refusal is a duplicate key in our own table, which the application must not take for one in its tables.
+  return isObjection && !wasRefused(error) ? error : new ParticipantError(participant, messageOf(error), error);
 }
 
 /** What a run was waiting for when it failed. */

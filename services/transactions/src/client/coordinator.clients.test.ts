@@ -288,10 +288,11 @@ test("a held lock and an early abort are reported with their participant", async
       await insertInto("a", "m")(tx);
       await transactions.outcome(`${tx.id}.${last}`);
     };
-    await assert.rejects(
-      open(t, participants).run(work),
-      new RegExp(`nothing was committed: ${last}: .*has aborted it`),
-    );
+    // The driver's code for a duplicate key would make an application answer "already exists".
+    await assert.rejects(open(t, participants).run(work), {
+      code: "participant",
+      message: new RegExp(`nothing was committed: ${last}: .*has aborted it`),
+    });
   }
   assert.deepEqual(await counts(a, m), [1, 1]);
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import net from "node:net";
 import { test, type TestContext } from "node:test";
 
@@ -42,6 +42,20 @@ async function beginning(hasUserTimeout: boolean, lock = "0", idle = "0"): Promi
   await new PostgresBranch(options as never).begin("BEGIN");
   return sent;
 }
+
+test("an error in answer to the commit counts as a rollback only if the transaction is still open", async () => {
+  const failure = (code: string) => Object.assign(new Error("failed"), { severity: "ERROR", code });
+  const error = failure("23505");
+  const commit = (send: () => Promise<unknown>) => {
+    const link = { send, rows: () => Promise.reject(error), real: new EventEmitter() };
+    return new PostgresBranch({ link, tx: "q.l.1.1", participant: "orders" } as never).commit();
+  };
+  assert.deepEqual(await commit(async () => []), { error });
+  await assert.rejects(
+    commit(() => Promise.reject(failure("25P02"))),
+    error,
+  );
+});
 
 test("a branch sets tcp_user_timeout only on servers that have this setting", async () => {
   assert.match((await beginning(true)).join(), /tcp_user_timeout = 90000/);
