@@ -7,6 +7,8 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test, type TestContext } from "node:test";
 
 import { judgeIsolation } from "@quorate/lab/judge";
+import { until } from "@quorate/testkit/wait";
+import pg from "pg";
 
 import type { TransactionRunOptions, DistributedTransaction } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
@@ -148,6 +150,39 @@ test("the option serializable keeps its level in MariaDB, and no other value is 
     /isolation is "snapshot"/,
   );
 });
+
+for (const [isolationLevel, lock, isKept] of [
+  ["repeatable read", "FOR UPDATE", true],
+  ["repeatable read", "LOCK IN SHARE MODE", false],
+  ["serializable", "LOCK IN SHARE MODE", true],
+] as const) {
+  const fact = `at ${isolationLevel}, a MariaDB that is not last ${isKept ? "keeps" : "frees"} a lock from ${lock}`;
+
+  test(`${fact} before the last database has committed`, async (t) => {
+    const nested = new PooledClient({ m: addresses.m, a: addresses.a });
+    t.after(() => nested.close());
+    const blocker = new pg.Client(addresses.a);
+    await blocker.connect();
+    const work = async (tx: DistributedTransaction): Promise<void> => {
+      await query(tx, "m", `${SELECT} WHERE id = 1 ${lock}`);
+      await query(tx, "m", INSERT);
+      await query(tx, "a", CHANGE);
+      // The run stops between its prepare and its commit, because it cannot insert its marker row.
+      await transactions.outside(() => blocker.query("BEGIN; LOCK TABLE quorate_tx.branches IN SHARE MODE"));
+    };
+    const run = nested.run(work, { ...PATIENT, with: { m: { isolationLevel } } });
+    try {
+      await until("MariaDB has prepared", async () => (await administer("mariadb", "m", "XA RECOVER")).length > 0);
+      // This suite also runs on MySQL, which keeps every lock.
+      const [server] = await administer("mariadb", "m", "SELECT version() LIKE '%MariaDB%' AS isMariaDb");
+      const other = administer("mariadb", "m", `${SELECT} WHERE id = 1 FOR UPDATE NOWAIT`);
+      await (isKept || !server!["isMariaDb"] ? assert.rejects(other, /lock/i) : other);
+    } finally {
+      await blocker.end();
+    }
+    await run;
+  });
+}
 
 /** Two clients, which share nothing. */
 function clientsOf(t: TestContext): readonly PooledClient[] {
