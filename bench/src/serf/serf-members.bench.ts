@@ -11,8 +11,9 @@
  * 3. One of HashiCorp's agents sends an event.
  * 4. One member in fifty is killed, all at once.
  *
- * The default sizes are 100 and 500, which take a quarter of an hour in all. 2,000 real members take about as long again, and need
- * 8 GB of memory. Each step gives up after ten minutes. Packets are counted for the whole machine, so nothing else should send UDP.
+ * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten minutes on two cores,
+ * and need 6 GB of memory. Each step gives up after ten minutes. Packets are counted for the whole machine, so nothing else
+ * should send UDP.
  */
 
 import { fileURLToPath } from "node:url";
@@ -69,7 +70,12 @@ class Trial {
 
   async run(): Promise<Row> {
     try {
-      const figures = { ...(await this.form()), ...(await this.spreadEvent()), ...(await this.detect()) };
+      const figures = {};
+      for (const step of [() => this.form(), () => this.spreadEvent(), () => this.detect()]) {
+        const result = await step();
+        this.say(JSON.stringify(result));
+        Object.assign(figures, result);
+      }
       const falseFailures = falseFailuresIn(await this.views());
       return { system: this.system, members: this.size, ...figures, "false failures": falseFailures };
     } finally {
@@ -92,8 +98,8 @@ class Trial {
     const lastStart = cluster.now;
     const idle = await this.untilIdle();
     // Only a push/pull repairs a list that gossip has left incomplete, and in a large cluster that can take many minutes.
-    await this.until("have a full list", ({ alive }) => alive >= size, REPAIR_MS);
-    const incomplete = (await this.views()).filter(({ alive }) => alive < size).length;
+    await this.until("have a full list", ({ alive }) => alive === size, REPAIR_MS);
+    const incomplete = (await this.views()).filter(({ alive }) => alive !== size).length;
     await this.compareWithAgents("alive", size);
     return {
       "lists full, s": this.fullAt === undefined ? `${incomplete} not` : Math.round((this.fullAt - lastStart) / 1000),
@@ -109,7 +115,7 @@ class Trial {
   /** Returns the members' views, and notes when all lists are full for the first time. */
   private async views(): Promise<readonly MemberView[]> {
     const views = await this.cluster.views();
-    if (views.filter(({ alive }) => alive >= this.size).length === this.measured) this.fullAt ??= this.cluster.now;
+    if (views.filter(({ alive }) => alive === this.size).length === this.measured) this.fullAt ??= this.cluster.now;
     return views;
   }
 
@@ -126,7 +132,7 @@ class Trial {
       const [seconds, after] = [(cluster.now - from) / 1000, cluster.usage()];
       const packets = (after.packets - used.packets) / size / seconds;
       const cpuMs = (after.cpuMs - used.cpuMs) / this.measured / seconds;
-      const full = views.filter(({ alive }) => alive >= size).length;
+      const full = views.filter(({ alive }) => alive === size).length;
       this.say(
         `${full} full lists; ${falseFailuresIn(views)} false failures; ${shown(packets)} packets/s and ${shown(cpuMs)} ms/s each`,
       );
