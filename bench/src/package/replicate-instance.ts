@@ -1,5 +1,5 @@
 /**
- * One application instance for the `replicate` benchmark: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER`.
+ * One application instance for the `replicate` benchmark: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER VERSION`.
  * Its parent process controls it with messages.
  */
 
@@ -20,6 +20,8 @@ export type Order =
   | { readonly type: "execute"; readonly command: Command }
   /** The reply is 1 if this instance is the leader of the state machine's group. */
   | { readonly type: "leads" }
+  /** The reply is the time, in ms, since this instance called `migrate`. */
+  | { readonly type: "sinceMigration" }
   /**
    * Asks for the longest time, in ms, that the event loop was blocked since the previous `pause` message. `by` selects
    * the main thread's CPU time or wall-clock time.
@@ -68,7 +70,7 @@ function apply(state: State, command: Command): void {
   }
 }
 
-const [checkout = "", name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
+const [checkout = "", name = "", dataDir = "", cluster = "", version = ""] = process.argv.slice(2);
 const { Node } = createRequire(`${checkout}/package.json`)("quorate/node") as Library;
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const flags = { logLevel: "fatal" };
@@ -94,7 +96,9 @@ for (const by of ["processor", "clock"] as const) {
 
 const node = new Node({ name, dataDir, members, flags });
 const initial: State = { count: 0, queue: [], byKey: {}, list: [], scribble: "" };
-const machine = node.replicate("bench", { initial, apply });
+let migratedMs = NaN;
+const migrate = (old: State) => ((migratedMs = performance.now()), { ...old, coupons: {} });
+const machine = node.replicate("bench", { initial, apply, version: Number(version), migrate });
 const started = node.start();
 const succeeds = (command: Command): Promise<boolean> =>
   machine.execute(command).then(
@@ -109,6 +113,7 @@ async function obey(order: Order): Promise<number> {
     longest[order.by] = 0;
     return ms;
   }
+  if (order.type === "sinceMigration") return performance.now() - migratedMs;
   if (order.type === "leads") {
     const response = await fetch(`http://${node.address("http")}/status`);
     const { groups } = (await response.json()) as { groups: { name: string; role: string }[] };

@@ -6,8 +6,9 @@
  * - `pause`: the longest time for which any instance's event loop is blocked, while two instances write checkpoints and the
  *   third restarts and receives a snapshot. The state is 100 MB in a million records (`QUORATE_BENCH_MB` sets another size),
  *   beside a state of 5 MB.
+ * - `migration`: the time for which commands wait while a restarted instance migrates such a state.
  *
- *     npm run bench -w bench -- replicate [--only callers|queue|pause] [--quick] [--beside CHECKOUT]
+ *     npm run bench -w bench -- replicate [--only callers|queue|pause|migration] [--quick] [--beside CHECKOUT]
  */
 
 import { type ChildProcess, fork } from "node:child_process";
@@ -42,9 +43,10 @@ class Instances {
   }
 
   /** Starts an instance, and resolves when it has executed a command. */
-  async start(name: string): Promise<void> {
+  async start(name: string, version: number = 1): Promise<void> {
     const program = fileURLToPath(new URL("replicate-instance.js", import.meta.url));
-    const child = fork(program, [this.checkout, name, path.join(this.directory, name), JSON.stringify(this.cluster)]);
+    const dataDir = path.join(this.directory, name);
+    const child = fork(program, [this.checkout, name, dataDir, JSON.stringify(this.cluster), String(version)]);
     this.processes.set(name, child);
     child.on("exit", (status) => child.killed || child.emit("error", new Error(`${name} has ended with ${status}`)));
     await once(child, "message");
@@ -119,13 +121,17 @@ async function measureQueue(instances: Instances, samples: Samples): Promise<voi
   }
 }
 
+async function fill(instances: Instances, leader: string, megabytes: number): Promise<void> {
+  for (let part = 0; part < megabytes * 10; part++) {
+    await instances.ask(leader, { type: "execute", command: { type: "fill", part, records: 1000 } });
+  }
+}
+
 async function measurePause(instances: Instances, samples: Samples, system: string, megabytes: number): Promise<void> {
   const longestMs = async (by: "processor" | "clock"): Promise<number> =>
     Math.max(...(await Promise.all(NAMES.map((name) => instances.ask(name, { type: "pause", by })))));
   const [leader = "", , last = ""] = await instances.byRole();
-  for (let part = 0; part < megabytes * 10; part++) {
-    await instances.ask(leader, { type: "execute", command: { type: "fill", part, records: 1000 } });
-  }
+  await fill(instances, leader, megabytes);
   // Asking for the longest pause also starts the next measurement.
   samples.addDetail(system, "longest pause while the state grows, CPU time", await longestMs("processor"), "ms");
   await longestMs("clock");
@@ -141,14 +147,34 @@ async function measurePause(instances: Instances, samples: Samples, system: stri
   samples.add(system, what, await longestMs("clock"), "ms");
 }
 
+async function measureMigration(
+  instances: Instances,
+  samples: Samples,
+  system: string,
+  megabytes: number,
+): Promise<void> {
+  const [leader = "", other = "", last = ""] = await instances.byRole();
+  await fill(instances, leader, megabytes);
+  await instances.kill(last);
+  await instances.ask(other, { type: "pause", by: "processor" });
+  await instances.start(last, 2);
+  const what = `commands wait for a migration, ${LARGE_MB} MB instead of ${SMALL_MB} MB`;
+  samples.add(system, what, await instances.ask(last, { type: "sinceMigration" }), "ms");
+  await instances.ask(other, { type: "leads" });
+  const pauseMs = await instances.ask(other, { type: "pause", by: "processor" });
+  samples.addDetail(system, "longest pause of another instance in a migration, CPU time", pauseMs, "ms");
+}
+
 const isWanted = (part: string): boolean => !process.argv.includes("--only") || process.argv.includes(part);
 for (const [name, checkout] of CHECKOUTS) {
   const samples = new Samples();
   if (isWanted("callers")) await withInstances(checkout, (instances) => measureCallers(instances, samples));
   if (isWanted("queue")) await withInstances(checkout, (instances) => measureQueue(instances, samples));
-  for (let round = 0; isWanted("pause") && round < ROUNDS; round++) {
-    await withInstances(checkout, (instances) => measurePause(instances, samples, OURS, LARGE_MB));
-    await withInstances(checkout, (instances) => measurePause(instances, samples, BASELINE, SMALL_MB));
+  for (const [part, measure] of Object.entries({ pause: measurePause, migration: measureMigration })) {
+    for (let round = 0; isWanted(part) && round < ROUNDS; round++) {
+      await withInstances(checkout, (instances) => measure(instances, samples, OURS, LARGE_MB));
+      await withInstances(checkout, (instances) => measure(instances, samples, BASELINE, SMALL_MB));
+    }
   }
   samples.print(`replicate on three processes (${name})`);
 }

@@ -31,7 +31,8 @@ export interface Replicated<State, Command, Result> {
   /**
    * Returns a copy of the state, which reflects every command whose result is already known. Pass `select` to copy only
    * a part of it.
-   * @throws QuorateError `unavailable` after the timeout, `refused` if the state has a higher version, `cancelled` or `closed`.
+   * @throws QuorateError `unavailable` after the timeout, `refused` if the state has a higher version or `migrate` has failed,
+   *   `cancelled` or `closed`.
    *   Errors of `select` are passed on.
    * @example
    * const total = await counter.read((state) => state.total);

@@ -21,13 +21,15 @@ const BATCH_CALLS = 1000;
 /** Delay before a request is first resent. It doubles with each retry, up to the second value. */
 const RESEND_MS = 200;
 const LONGEST_RESEND_MS = 6400;
-const STOPPED = "the node has stopped";
+export const STOPPED = "the node has stopped";
 
 export interface CallerLinks {
   /** Returns this instance's receipt from the committed state: its last executed request, with the answers. */
   readonly receipt: () => Receipt | undefined;
   /** Sends a request to the leader, which may be this instance. Returns false if no leader is known. */
   readonly send: (request: Pick<Request, "id" | "after" | "commands">) => boolean;
+  /** Returns why calls have to wait, if there is a known reason. The error of a call that times out then gives it. */
+  readonly advice?: () => string | undefined;
 }
 
 interface Queued {
@@ -66,7 +68,7 @@ export class Caller {
   /** @param timeoutMs - The timeout of a call that has none of its own. */
   constructor(links: CallerLinks, timeoutMs: number) {
     this.links = links;
-    this.calls = new Calls(timeoutMs, (at) => this.withdraw(at));
+    this.calls = new Calls(timeoutMs, (at) => this.withdraw(at), links.advice);
   }
 
   execute(given: unknown, options?: CallOptions): Promise<unknown> {

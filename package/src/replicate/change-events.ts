@@ -61,14 +61,12 @@ export class ChangeListeners {
 
   /** @param root - The state after the event. */
   onEvent(event: MachineEvent, root: Root): void {
-    if (event.type === "restored" && root.version > 0) this.emit(root, undefined);
+    if (event.type === "replaced") this.emit(root, undefined);
     if (event.type !== "accepted" || this.listeners.size === 0) return;
     for (const [at, edits] of event.proposal.edits.entries()) {
       if (edits.length === 0) continue;
-      // If the state was in another version's format before this command, this instance's code could not interpret the
-      // edits. Report a reset instead.
-      const isCurrent = event.roots[at]!.version === this.machine.version;
-      this.emit(event.roots[at + 1]!, isCurrent ? edits : undefined);
+      // The first command also creates the state, so it is reported as a reset.
+      this.emit(event.roots[at + 1]!, event.roots[at]!.version === 0 ? undefined : edits);
     }
   }
 
@@ -77,7 +75,8 @@ export class ChangeListeners {
    * @param edits - The edits to report, or undefined for a reset.
    */
   private emit(root: Root, edits: readonly Edit[] | undefined): void {
-    if (root.version > this.machine.version) return;
+    // The listeners know only their own version's format.
+    if (root.version !== this.machine.version) return;
     const read = (select?: (state: unknown) => unknown) => readState(this.machine, root, select);
     for (const { listener } of this.listeners) {
       const changes = edits?.map(changeOf) ?? [{ type: "reset" } as const];

@@ -3,12 +3,17 @@
  * replication). So no code of the application runs when the log is read again, and new code cannot alter history.
  *
  * Edits are only right for the state from which they were computed. So each proposal names its parent, the proposal that
- * has produced that state, and the machine rejects it if another one has come in between.
+ * has produced that state, and the machine rejects it if another one has come in between. The steps of a migration are
+ * chained in the same way: see migrator.ts.
  */
 
 import type { CommandCodec, Machine } from "../open/machine.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
 import { JsonSink, JsonSource } from "./json/snapshot.ts";
+import { fromJson, toJson } from "./json/stored.ts";
+
+/** The version of the format of log entries and snapshots. It has nothing to do with the version of the application's state. */
+const FORMAT = 1;
 
 /**
  * The value that edits apply to. It is declared as a type rather than an interface, so that it is assignable to
@@ -47,23 +52,58 @@ export interface Proposal extends Receipt {
   readonly edits: readonly (readonly Edit[])[];
 }
 
+/** A migration that is under way. */
+interface Migration {
+  /** A random id, by which its author recognises it. */
+  readonly attempt: string;
+  /** The name of the instance that runs it. */
+  readonly from: string;
+  /** The version that the state will have. */
+  readonly version: number;
+  /** How long the other instances wait for each of its steps. */
+  readonly patienceMs: number;
+  /** The new state's JSON text so far. */
+  readonly pieces: readonly string[];
+}
+
+export type MigrationStep =
+  | ({ readonly type: "begin" } & Omit<Migration, "pieces">)
+  /** The last piece replaces the state. If all pieces are empty, the state stays as it is, and only its version rises. */
+  | { readonly type: "piece"; readonly text: string; readonly isLast: boolean }
+  | { readonly type: "abort" };
+
+interface MigrationEntry {
+  readonly id: string;
+  readonly parent: string;
+  readonly step: MigrationStep;
+}
+
+/** Returns the JSON text of a log entry with these fields. */
+export function entryOf(fields: MigrationEntry | Partial<Proposal>): string {
+  return JSON.stringify({ format: FORMAT, ...fields });
+}
+
 /**
  * One immutable version of the replicated data: the application's state, and a record of each instance's last executed
  * request.
  */
 export interface Head {
-  /** The id of the last accepted proposal. */
+  /** The id of the last accepted entry. */
   readonly id: string;
   readonly root: Root;
   /** Each instance's last executed request with its answers, by instance name. */
   readonly receipts: ReadonlyMap<string, Receipt>;
+  readonly migration?: Migration | undefined;
 }
 
 export type MachineEvent =
   /** `roots` has the state before the first command of the proposal, and after each one. */
   | { readonly type: "accepted"; readonly proposal: Proposal; readonly roots: readonly Root[] }
   | { readonly type: "rejected"; readonly proposal: Proposal }
-  | { readonly type: "restored" };
+  /** A migration has made a step that leaves the state as it is. */
+  | { readonly type: "migrating" }
+  /** A snapshot or a migration has replaced the whole state. */
+  | { readonly type: "replaced" };
 
 /** The codec for log entries. An entry is submitted as ready-made JSON text, and is parsed only when it is applied. */
 const proposals: CommandCodec<string> = {
@@ -84,9 +124,12 @@ export class EditMachine implements Machine<string, boolean> {
   }
 
   apply(json: string): boolean {
-    if (!json.startsWith("{")) throw new Error("its log has the format of an earlier release");
-    // The cast is safe because only a `Runner` submits commands.
-    const proposal = JSON.parse(json) as Proposal;
+    // The cast is safe because only a `Runner` and its `Migrator` submit entries.
+    const entry = checkFormat(JSON.parse(json)) as Proposal | MigrationEntry;
+    return "step" in entry ? this.applyStep(entry) : this.applyProposal(entry);
+  }
+
+  private applyProposal(proposal: Proposal): boolean {
     if (proposal.parent !== this.head.id) {
       this.onEvent({ type: "rejected", proposal });
       return false;
@@ -98,27 +141,65 @@ export class EditMachine implements Machine<string, boolean> {
     return true;
   }
 
+  private applyStep({ id, parent, step }: MigrationEntry): boolean {
+    const { root, receipts, migration } = this.head;
+    const isNext = parent === this.head.id;
+    if (step.type === "begin") {
+      // A migration may begin after any command, or a busy leader would always come first. But to replace another migration, its
+      // author must have seen that one's last step.
+      if (root.version === 0 || root.version >= step.version || (migration !== undefined && !isNext)) return false;
+      const { attempt, from, version, patienceMs } = step;
+      this.head = { id, root, receipts, migration: { attempt, from, version, patienceMs, pieces: [] } };
+    } else if (migration === undefined || !isNext) return false;
+    else if (step.type === "abort") this.head = { id, root, receipts };
+    else if (step.isLast) {
+      const json = migration.pieces.join("") + step.text;
+      const state = json === "" ? root.state : fromJson(JSON.parse(json));
+      this.head = { id, root: { version: migration.version, state }, receipts };
+    } else this.head = { id, root, receipts, migration: { ...migration, pieces: [...migration.pieces, step.text] } };
+    this.onEvent({ type: this.head.root === root ? "migrating" : "replaced" });
+    return true;
+  }
+
   snapshot(): Iterable<Uint8Array> {
-    const { id, root, receipts } = this.head;
-    return piecesOf(new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) } satisfies Snapshot));
+    const { id, root, receipts, migration = null } = this.head;
+    const others = { receipts: JSON.stringify([...receipts]), migration: fromJson(migration) };
+    return piecesOf(new JsonSource({ format: FORMAT, id, root, ...others } satisfies Snapshot));
   }
 
   async restore(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     const sink = new JsonSink();
     for await (const piece of pieces) sink.write(piece);
     sink.finish();
-    // The cast is safe because the sink has read what `snapshot` wrote.
-    const { id, root, receipts } = sink.value as Snapshot;
-    this.head = { id, root, receipts: new Map(JSON.parse(receipts) as [string, Receipt][]) };
-    this.onEvent({ type: "restored" });
+    // The casts are safe because the sink has read what `snapshot` wrote.
+    const { id, root, receipts, migration } = checkFormat(sink.value) as Snapshot;
+    this.head = {
+      id,
+      root,
+      receipts: new Map(JSON.parse(receipts) as [string, Receipt][]),
+      migration: (toJson(migration) as Migration | null) ?? undefined,
+    };
+    this.onEvent({ type: "replaced" });
   }
+}
+
+function checkFormat(stored: unknown): unknown {
+  const { format = 0 } = Object(stored);
+  if (format === FORMAT) return stored;
+  throw new Error(`its data has format ${format}, but this release of Quorate reads only format ${FORMAT}`);
 }
 
 /**
  * The replicated data in the shape that a snapshot stores. The snapshot writer expects large arrays and objects to be
  * B-trees. The receipts are plain values, so they are stored as one JSON string.
  */
-type Snapshot = { readonly id: string; readonly root: Root; readonly receipts: string };
+type Snapshot = {
+  readonly format: number;
+  readonly id: string;
+  readonly root: Root;
+  readonly receipts: string;
+  readonly migration: unknown;
+};
 
 function* piecesOf(source: JsonSource): Generator<Uint8Array> {
   for (let piece = source.next(); piece !== undefined; piece = source.next()) yield piece;
@@ -126,7 +207,8 @@ function* piecesOf(source: JsonSource): Generator<Uint8Array> {
 
 /**
  * Returns the version of the replicated data that results from applying a proposal to `head`, which must be the
- * proposal's parent. Pass `root` if the proposal's edits have already been applied.
+ * proposal's parent. That ends a migration which is under way. Pass `root` if the proposal's edits have already
+ * been applied.
  */
 export function advance(
   head: Head,

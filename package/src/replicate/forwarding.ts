@@ -55,7 +55,7 @@ type Words = VocabularyOf<{
  */
 const PROCESS_ID = 99;
 
-const messages: Codec<Message> = union<Message>({
+export const messages: Codec<Message> = union<Message>({
   run: [
     1,
     {

@@ -10,6 +10,7 @@ import { until } from "@quorate/testkit/wait";
 import { type JsonMachine, Node, type StateChange } from "../entries/node.ts";
 
 const NAMES = ["n1", "n2", "n3"] as const;
+const PATIENT = { timeoutMs: 120_000 };
 
 /** Returns a function that starts one of the instances, keeping any data from its earlier runs. */
 function clusterFor(t: TestContext) {
@@ -87,4 +88,40 @@ test("an instance that has missed much gets a large state as a snapshot, and a r
   await late.execute(7);
   assert.ok(late.changes.length < 160 * 100 && late.changes.some(({ type }) => type === "reset"));
   assert.equal(JSON.stringify(await late.read()), JSON.stringify(await first.read()));
+});
+
+test("a state that is larger than a log entry is migrated once, while the other instances write", async (t) => {
+  const start = clusterFor(t);
+  type Old = { orders: Record<string, string> };
+  const initial: Old = { orders: {} };
+  const shop = {
+    initial,
+    apply: ({ orders }: Old, [id, size]: [string, number]) => (orders[id] = "é".repeat(size)).length,
+  };
+  const instances = await Promise.all(NAMES.map((name) => start(name, shop)));
+  for (let id = 0; id < 20; id++) await instances[0]!.execute([`large ${id}`, 500_000]);
+  const acknowledged: string[] = [];
+  const writing = instances.slice(0, 2).map(async ({ execute }, at) => {
+    const write = async (): Promise<void> => {
+      for (let id = 0; ; id++) acknowledged.push(await execute([`${at} ${id}`, 1], PATIENT).then(() => `${at} ${id}`));
+    };
+    await assert.rejects(write(), { code: "refused", message: /the state has version 2/ });
+  });
+  await instances[2]!.node.close();
+  let migrations = 0;
+  const upgraded = await start("n3", {
+    version: 2,
+    initial: { ...initial, coupons: [] as string[] },
+    migrate: (old: unknown) => (migrations++, { ...(old as Old), coupons: [] }),
+    apply: ({ coupons }, code: string) => coupons.push(code),
+  });
+  assert.equal(await upgraded.execute("summer", PATIENT), 1);
+  await Promise.all(writing);
+  const small = await upgraded.read(({ orders }) => Object.keys(orders).slice(20));
+  assert.deepEqual([migrations, small.toSorted()], [1, acknowledged.toSorted()]);
+  assert.equal(await upgraded.read(({ orders }) => orders["large 19"]), "é".repeat(500_000));
+  assert.deepEqual(
+    upgraded.changes.map(({ type }) => type),
+    ["reset", "splice"],
+  );
 });

@@ -25,15 +25,16 @@ export interface JsonMachine<State, Command, Result, OldState = unknown> {
    */
   readonly apply: (state: State, command: Command) => Result;
   /**
-   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. After
-   * the first command with the new version, nodes with a lower version keep replicating, but refuse their own commands
-   * and reads.
+   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. The first
+   * instance that starts with a higher version migrates the state. From then on, instances with a lower version keep
+   * replicating, but refuse their own commands and reads.
    */
   readonly version?: number | undefined;
   /**
-   * Converts the state from the older version `from` to the current format. It receives the old state as a proxy, and
-   * returns the new one. By default the state stays the same. Like a command, a migration can write at most 15 MiB. For
-   * a larger state, modify the proxy instead of building a new state.
+   * Converts the state from the older version `from` to the current format, synchronously. It receives a copy of the old
+   * state, which it may change, and returns the new one. By default the state stays the same. All commands wait meanwhile.
+   * If it throws, the state keeps its old version, and this instance refuses its calls. It runs again only if its instance
+   * fails or takes very long, but for that reason it must have no other effects.
    * @example
    * migrate: (state: { sum: number }) => ({ total: state.sum })
    */
@@ -43,7 +44,7 @@ export interface JsonMachine<State, Command, Result, OldState = unknown> {
 /**
  * A machine with its defaults filled in. Its values are untyped, because only the public interface knows their types.
  */
-export type CheckedMachine = { readonly [Key in keyof Untyped]-?: Exclude<Untyped[Key], undefined> };
+export type CheckedMachine = Untyped & { readonly version: number };
 type Untyped = JsonMachine<unknown, unknown, unknown>;
 
 const PROPERTIES: Record<keyof CheckedMachine, true> = { initial: true, apply: true, version: true, migrate: true };
@@ -58,8 +59,8 @@ export function checkedMachine<State, Command, Result, OldState>(
   // If a misspelled `migrate` were ignored, the old state would be stored under the new version for good.
   checkOptionNames(machine, PROPERTIES);
   // The cast is safe because the functions only receive states and commands of this same machine.
-  const { initial, apply, version = 1, migrate = (state) => state } = machine as Untyped;
-  for (const [name, given] of Object.entries({ apply, migrate })) {
+  const { initial, apply, version = 1, migrate } = machine as Untyped;
+  for (const [name, given] of Object.entries(migrate === undefined ? { apply } : { apply, migrate })) {
     if (typeof given !== "function" || types.isAsyncFunction(given)) {
       throw new TypeError(`${name} must be a synchronous function`);
     }
@@ -68,37 +69,48 @@ export function checkedMachine<State, Command, Result, OldState>(
   return { initial: stateCopy(initial, "initial"), apply, version, migrate };
 }
 
-/**
- * Brings the application's state up to the machine's version, by initializing or migrating it, and returns it. `root`
- * must be a proxy that records these changes.
- * @throws Error if the state is newer than the code, or if the migration fails.
- */
-export function upgraded(root: Root, machine: CheckedMachine): unknown {
-  const { initial, version, migrate } = machine;
-  const from = root.version;
-  if (from > version) {
-    throw new Error(`the state has version ${from}, and this node's code ${version}: upgrade it`);
-  }
-  if (from < version) {
-    const state = from === 0 ? initial : migrate(root.state, from);
-    if (state !== root.state) root.state = stateCopy(state, "the result of migrate");
-    root.version = version;
-  }
-  return root.state;
+/** Whether a state exists, and has a lower version than the machine. */
+export function isOutdated(root: Root, machine: CheckedMachine): boolean {
+  return root.version > 0 && root.version < machine.version;
 }
 
 /**
- * A copy of a stored state in the machine's format, or of the part that `select` chooses.
- * @throws QuorateError `refused` if the state is too new, or if `migrate` fails. Errors of `select` are passed on.
+ * Runs `migrate` on a copy of an outdated state, and returns the new state as JSON. Returns "" if there is no `migrate`.
+ * @throws Error if `migrate` throws, or returns something that is no state.
  */
-export function readState(machine: CheckedMachine, root: Root, select?: (state: unknown) => unknown): unknown {
-  // If neither `select` nor `migrate` has to run, copy the state directly. Copying it through a change-recording proxy
-  // is slower.
+export function migratedJson(root: Root, { migrate }: CheckedMachine): string {
+  return migrate ? JSON.stringify(stateCopy(migrate(toJson(root.state), root.version), "the result of migrate")) : "";
+}
+
+/**
+ * Returns the application's state, after creating it if there is none yet. `root` must be a proxy that records this change.
+ * @param failure - Why this instance could not migrate the state.
+ * @throws Error if the state has another version than the machine.
+ */
+export function stateIn(root: Root, { initial, version }: CheckedMachine, failure?: string): unknown {
+  if (root.version === 0) Object.assign(root, { state: resultCopy(initial), version });
+  if (root.version === version) return root.state;
+  if (root.version < version) throw new Error(failure);
+  throw new Error(`the state has version ${root.version}, and this node's code ${version}: upgrade it`);
+}
+
+/**
+ * A copy of a stored state, or of the part that `select` chooses.
+ * @param failure - Why this instance could not migrate the state.
+ * @throws QuorateError `refused` if the state has another version than the machine. Errors of `select` are passed on.
+ */
+export function readState(
+  machine: CheckedMachine,
+  root: Root,
+  select?: (state: unknown) => unknown,
+  failure?: string,
+): unknown {
+  // Without `select`, copy the state directly. Copying it through a change-recording proxy is slower.
   if (select === undefined && root.version === machine.version) return toJson(root.state);
   let state: unknown;
   try {
     // The cast is safe because the proxy has the same properties as `root`.
-    state = upgraded(createDraft(root).view as Root, machine);
+    state = stateIn(createDraft(root).view as Root, machine, failure);
   } catch (cause) {
     throw new QuorateError("refused", messageOf(cause), "never", { cause });
   }

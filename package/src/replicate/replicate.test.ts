@@ -6,10 +6,7 @@ import path from "node:path";
 import { after, test, type TestContext } from "node:test";
 
 import { copyDataDirectory } from "@quorate/testkit/cleanup";
-import { createDraft } from "./json/draft.ts";
-import { type JsonMachine, Node, type StateChange } from "../entries/node.ts";
-import type { Root } from "./edit-machine.ts";
-import { checkedMachine, upgraded } from "./machine.ts";
+import { type JsonMachine, Node, type StateChange, type StateChangeEvent } from "../entries/node.ts";
 
 const directory = mkdtempSync(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));
@@ -19,7 +16,7 @@ async function start<State, Command, Result>(
   data: string,
   machine: JsonMachine<State, Command, Result>,
 ) {
-  const node = new Node({ name: "n1", dataDir: path.join(directory, data) });
+  const node = new Node({ name: "n1", dataDir: path.join(directory, data), flags: { logLevel: "fatal" } });
   t.after(() => node.close());
   const replicated = node.replicate("machine", machine);
   await node.start();
@@ -89,35 +86,57 @@ test("new code does not alter acknowledged commands, after a stop or a crash", a
 });
 
 test("a higher version migrates the state once, and a lower one cannot use it afterwards", async (t) => {
+  const migrations: number[] = [];
   const second: JsonMachine<{ cents: number }, null, number> = {
     version: 2,
     initial: { cents: 0 },
-    // This migration mutates its input. A read before the first command must not store that change.
-    migrate: (state) => ({ cents: ((state as { n: number }).n *= 100) }),
+    migrate: (state, from) => (migrations.push(from), { cents: (state as { n: number }).n * 100 }),
     apply: (state) => ++state.cents,
   };
   const first = await start(t, "versions", adding(10));
   await first.execute(null);
   await first.node.close();
   const upgraded = await start(t, "versions", second);
-  assert.deepEqual(await upgraded.read(), { cents: 1000 });
+  assert.deepEqual(await Promise.all([upgraded.read(), upgraded.read()]), [{ cents: 1000 }, { cents: 1000 }]);
   assert.deepEqual([await upgraded.execute(null), await upgraded.execute(null)], [1001, 1002]);
   await upgraded.node.close();
+  const restarted = await start(t, "versions", second);
+  assert.deepEqual([await restarted.read(), migrations], [{ cents: 1002 }, [1]]);
+  await restarted.node.close();
   const old = await start(t, "versions", adding(10));
   await assert.rejects(old.execute(null), { code: "refused", message: /has version 2/ });
   await assert.rejects(old.read(), /has version 2/);
 });
 
-test("a higher version writes only what it changes, so the state may be larger than a command", () => {
-  const changesOf = (machine: JsonMachine<{ n: number }, null, number>) => {
-    const draft = createDraft({ version: 1, state: { n: 0, kept: "long" } });
-    upgraded(draft.view as Root, checkedMachine({ ...machine, version: 2 }));
-    return draft.edits();
-  };
-  const raised = ["set", [], "version", 2];
-  assert.deepEqual(changesOf(adding(1)), [raised]);
-  const migrate = (state: unknown) => Object.assign(state as object, { n: 1 });
-  assert.deepEqual(changesOf({ ...adding(1), migrate }), [["set", ["state"], "n", 1], raised]);
+test("a higher version without migrate keeps the state, and needs no call to take effect", async (t) => {
+  const first = await start(t, "raised", adding(10));
+  await first.execute(null);
+  await first.node.close();
+  const node = new Node({ name: "n1", dataDir: path.join(directory, "raised") });
+  t.after(() => node.close());
+  const event = new Promise<StateChangeEvent<unknown>>((resolve) => {
+    node.replicate("machine", { ...adding(1), version: 2 }).on("change", resolve);
+  });
+  await node.start();
+  const { changes, read } = await event;
+  assert.deepEqual([changes, read()], [[{ type: "reset" }], { n: 10 }]);
+});
+
+test("a migration that fails changes nothing, so the old code can return", async (t) => {
+  const first = await start(t, "failed", adding(10));
+  await first.execute(null);
+  await first.node.close();
+  for (const [message, migrate] of [
+    [/from version 1 to 2 has failed.*: no such field/, () => assert.fail("no such field")],
+    [/the result of migrate must be an object/, (state: object) => void Object.assign(state, { n: 0 })],
+    [/the result of migrate\.n is a Date/, () => ({ n: new Date() })],
+  ] as const) {
+    const broken = await start(t, "failed", { ...adding(1), version: 2, migrate: migrate as never });
+    const calls = [broken.read(), broken.execute(null)];
+    await Promise.all(calls.map((call) => assert.rejects(call, { code: "refused", message })));
+    await broken.node.close();
+  }
+  assert.equal(await (await start(t, "failed", adding(10))).execute(null), 20);
 });
 
 test("change events have the changes of each command, and the state right after them", async (t) => {

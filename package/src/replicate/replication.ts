@@ -9,18 +9,19 @@
 
 import { createHash } from "node:crypto";
 
-import type { CallOptions } from "@quorate/calls";
+import { type CallOptions, QuorateError, waitFor } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 import type { RunningNode } from "@quorate/server";
 
 import { Applier } from "../open/applier.ts";
 import { fileSpool } from "../open/file-spool.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "../open/running-replica.ts";
-import { Caller } from "./caller.ts";
+import { Caller, STOPPED } from "./caller.ts";
 import type { ChangeListeners } from "./change-events.ts";
 import type { Message, Request, Send } from "./forwarding.ts";
 import { EditMachine } from "./edit-machine.ts";
-import { type CheckedMachine, readState } from "./machine.ts";
+import { type CheckedMachine, isOutdated, readState } from "./machine.ts";
+import type { ProposalLog } from "./migrator.ts";
 import { Runner } from "./runner.ts";
 
 export interface ReplicationOptions {
@@ -37,6 +38,8 @@ export interface ReplicationOptions {
   readonly timeoutMs: number;
 }
 
+const MIGRATING = "the state is being migrated to a new version";
+
 export class Replication {
   readonly caller: Caller;
   private readonly options: ReplicationOptions;
@@ -52,6 +55,8 @@ export class Replication {
   private readonly replica: RunningReplica<EditMachine>;
   /** The request that this instance has last sent to the leader. */
   private forwarded: Request | undefined;
+  /** The reads that wait for the state to be migrated. Each is called with an error if the node stops first. */
+  private readonly waitingReads = new Set<(error?: Error) => void>();
 
   /** Adds the machine to a node that has not started. */
   constructor(node: RunningNode, send: Send, onFatal: (error: unknown) => void, options: ReplicationOptions) {
@@ -65,18 +70,27 @@ export class Replication {
     this.state = new EditMachine((event) => {
       listeners.onEvent(event, this.state.head.root);
       this.runner.onEvent(event);
-      if (event.type === "restored" || event.proposal.from === self) this.caller.wake();
+      if ("proposal" in event ? event.proposal.from === self : event.type === "replaced") this.caller.wake();
     });
     const applier = new Applier(this.state, () => fileSpool(dataDir));
     const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
     this.applier = applier;
     // The replica has no host of its own to stop, because the node belongs to `Node`.
     this.replica = new RunningReplica({ name: self, group, applier, timeoutMs, logger, stop: async () => {}, onFatal });
-    this.runner = new Runner(machine, { head: () => this.state.head, propose: (json) => this.replica.execute(json) });
+    const log: ProposalLog = {
+      self,
+      head: () => this.state.head,
+      propose: (json) => this.replica.execute(json),
+      logError: (message) => logger.error(`${name}: ${message}`),
+    };
+    this.runner = new Runner(machine, log, () => {
+      if (!this.runner.migrator.isDue) for (const wake of this.waitingReads) wake();
+    });
     this.caller = new Caller(
       {
         receipt: () => this.state.head.receipts.get(self),
         send: (request) => this.submit({ ...request, from: self, release: this.release }),
+        advice: () => (this.state.head.migration === undefined ? undefined : MIGRATING),
       },
       timeoutMs,
     );
@@ -88,8 +102,19 @@ export class Replication {
     return this.applier.drained();
   }
 
-  read(select: ((state: unknown) => unknown) | undefined, options: CallOptions): Promise<unknown> {
-    return this.replica.read(({ head }) => readState(this.options.machine, head.root, select), options);
+  async read(select: ((state: unknown) => unknown) | undefined, options: CallOptions): Promise<unknown> {
+    const { machine } = this.options;
+    const { migrator } = this.runner;
+    const { signal, timeoutMs = this.options.timeoutMs } = options;
+    const endMs = performance.now() + timeoutMs;
+    let root = await this.replica.read(({ head }) => head.root, options);
+    if (isOutdated(root, machine)) {
+      if (migrator.isDue)
+        await this.migrated({ signal, timeoutMs: Math.max(0, Math.round(endMs - performance.now())) });
+      // The read stays linearizable, because this state is later than the one that the leader has confirmed.
+      root = this.state.head.root;
+    }
+    return readState(machine, root, select, migrator.failure);
   }
 
   /** Resolves when the commands and reads that are waiting now have ended, or after `timeoutMs`. */
@@ -100,6 +125,8 @@ export class Replication {
   /** Fails the calls that are still waiting, and stops applying commands. */
   close(): Promise<void> {
     this.caller.close();
+    this.runner.migrator.close();
+    for (const wake of this.waitingReads) wake(new QuorateError("closed", STOPPED));
     return this.replica.close({ timeoutMs: 0 });
   }
 
@@ -115,6 +142,16 @@ export class Replication {
     // commands.
     if (request.release === this.release) this.runner.run(request, false);
     else this.send(request.from, { type: "declined", machine, id: request.id });
+  }
+
+  private migrated(options: CallOptions): Promise<void> {
+    let wake: (error?: Error) => void;
+    const ended = new Promise<void>((resolve, reject) => {
+      this.waitingReads.add((wake = (error) => (error ? reject(error) : resolve())));
+    });
+    return waitFor(ended, options, `${MIGRATING}, and that has not ended`).finally(() =>
+      this.waitingReads.delete(wake),
+    );
   }
 
   private submit(request: Request): boolean {

@@ -15,8 +15,17 @@ import { detached } from "@quorate/calls";
 import { createDraft } from "./json/draft.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
 import type { Request } from "./forwarding.ts";
-import { advance, type Answer, type Head, type MachineEvent, type Proposal, type Root } from "./edit-machine.ts";
-import { type CheckedMachine, resultCopy, upgraded } from "./machine.ts";
+import {
+  advance,
+  type Answer,
+  entryOf,
+  type Head,
+  type MachineEvent,
+  type Proposal,
+  type Root,
+} from "./edit-machine.ts";
+import { type CheckedMachine, resultCopy, stateIn } from "./machine.ts";
+import { Migrator, type ProposalLog } from "./migrator.ts";
 
 /**
  * Commands are batched into one log entry until their edits and results reach this size. The remaining commands come in
@@ -39,15 +48,8 @@ const BATCH_MS = 10;
  */
 const TURN_MS = 250;
 
-/** The part of a replica that a runner needs. */
-export interface ProposalLog {
-  /** The committed state on this instance. */
-  readonly head: () => Head;
-  /** Resolves to whether the machine has accepted the proposal. Rejects if that is unknown. */
-  readonly propose: (json: string) => Promise<boolean>;
-}
-
 export class Runner {
+  readonly migrator: Migrator;
   private readonly machine: CheckedMachine;
   private readonly log: ProposalLog;
   /** Makes the ids of this runner's proposals differ from all others, also from those before a restart. */
@@ -64,12 +66,17 @@ export class Runner {
   private readonly losers = new Set<string>();
   /** Limits how long we hold back our proposals for the first instance in `losers`. */
   private turn: NodeJS.Timeout | undefined;
-  /** Requests that we hold back while another instance has its turn to propose, by the sender's name. */
+  /** Requests that we hold back during a migration, or while another instance has its turn to propose, by the sender's name. */
   private readonly held = new Map<string, () => void>();
 
-  constructor(machine: CheckedMachine, log: ProposalLog) {
+  /** @param onMigration - Called when a migration may have ended. */
+  constructor(machine: CheckedMachine, log: ProposalLog, onMigration: () => void = () => {}) {
     this.machine = machine;
     this.log = log;
+    this.migrator = new Migrator(machine, log, () => {
+      if (!this.migrator.holdsCommands) this.resume();
+      onMigration();
+    });
   }
 
   /**
@@ -85,7 +92,7 @@ export class Runner {
     for (const each of this.pending) if (each.parent === head.id) head = advance(head, each);
     if ((head.receipts.get(request.from)?.id ?? "") !== request.after) return;
     const [first = request.from] = this.losers;
-    if (first !== request.from) return void this.held.set(request.from, again);
+    if (first !== request.from || this.migrator.holdsCommands) return void this.held.set(request.from, again);
     const { proposal, json } = detached(() => this.execute(head, request, isGuest));
     this.pending.add(proposal);
     const settle = (isRejected: boolean): void => {
@@ -100,7 +107,8 @@ export class Runner {
   }
 
   onEvent(event: MachineEvent): void {
-    if (event.type === "restored") return;
+    this.migrator.update();
+    if (!("proposal" in event)) return;
     const { from, isGuest } = event.proposal;
     const [first] = this.losers;
     if (event.type === "accepted") this.losers.delete(from);
@@ -118,6 +126,10 @@ export class Runner {
         this.beginTurn();
       }, TURN_MS).unref();
     }
+    this.resume();
+  }
+
+  private resume(): void {
     // Resume in a microtask, because the machine may have further proposals to apply first.
     for (const run of this.held.values()) queueMicrotask(run);
     this.held.clear();
@@ -131,7 +143,7 @@ export class Runner {
     let bytes = 0;
     for (const command of request.commands) {
       root = applyEdits(root, steps.at(-1)?.edits ?? []);
-      const step = runCommand(this.machine, root, command);
+      const step = runCommand(this.machine, root, command, this.migrator.failure);
       steps.push(step);
       bytes += step.bytes;
       if (bytes >= BATCH_BYTES || performance.now() >= endMs) break;
@@ -142,7 +154,7 @@ export class Runner {
     // Assemble the JSON by hand, because the answers and edits, which are the large parts, are already encoded.
     const answers = steps.map((each) => each.answerJson).join();
     const edits = steps.map((each) => each.editsJson).join();
-    return { proposal, json: `${JSON.stringify(fields).slice(0, -1)},"answers":[${answers}],"edits":[${edits}]}` };
+    return { proposal, json: `${entryOf(fields).slice(0, -1)},"answers":[${answers}],"edits":[${edits}]}` };
   }
 }
 
@@ -159,13 +171,14 @@ interface Step {
 /**
  * Runs one command on a proxy that records its changes to the state. If the command throws, the error becomes its
  * answer. That goes through the log too, because it depends on the state like any other result.
+ * @param failure - Why this instance could not migrate the state.
  */
-function runCommand(machine: CheckedMachine, root: Root, command: string): Step {
+function runCommand(machine: CheckedMachine, root: Root, command: string, failure: string | undefined): Step {
   if (command === WITHDRAWN) return stepOf({ error: "the command was withdrawn" }, []);
   try {
     const draft = createDraft(root);
     // The cast is safe because the proxy has the same properties as `root`.
-    const state = upgraded(draft.view as Root, machine);
+    const state = stateIn(draft.view as Root, machine, failure);
     const result = resultCopy(machine.apply(state, command === "" ? undefined : JSON.parse(command)));
     const step = stepOf({ result }, draft.edits());
     if (step.bytes <= COMMAND_BYTES) return step;
