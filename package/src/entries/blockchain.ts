@@ -7,6 +7,7 @@ export {
   type AuthorityConfig,
   authorityGenesis,
   type Block,
+  chainCodecs,
   type Crypto,
   type Difficulty,
   type Engine,
@@ -28,3 +29,5 @@ export {
   type WorkFunction,
   workGenesis,
 } from "@quorate/blockchain";
+
+export { ed25519Crypto, ed25519Signer } from "../blockchain/ed25519.ts";

@@ -11,6 +11,7 @@ export {
   multiPaxosDefaults,
   type MultiPaxosVocabulary,
   Synod,
+  synodCodecs,
   type SynodVocabulary,
 } from "@quorate/consensus/paxos";
 export { Raft, raftDefaults, type RaftVocabulary } from "@quorate/consensus/raft";

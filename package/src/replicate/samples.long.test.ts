@@ -101,7 +101,7 @@ test("an instance continues from a stored data directory", async (t) => {
       await node.close();
     }
   };
-  const folder = await storedFolder(t, "replicate-1", async (dataDir) => {
+  const folder = await storedFolder(t, "earlier-replicate", async (dataDir) => {
     await withShop(dataDir, FIRST, (execute) => execute(40));
     await withShop(dataDir, SECOND as typeof FIRST, (execute) => execute(-1));
   });

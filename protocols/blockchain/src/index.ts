@@ -51,4 +51,4 @@ export { type Checkpoint, beginAt, type Verified, verifyNext } from "./verificat
 export { ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "./work/proof-of-work.ts";
 export type { WorkFunction } from "./work/rules.ts";
 export { BITCOIN, type Difficulty } from "./work/targets.ts";
-export { blockCodec, MESSAGE_LIMITS, messageCodec, recordCodec, sizeOf, withoutPayload } from "./wire.ts";
+export { blockCodec, chainCodecs, MESSAGE_LIMITS, messageCodec, recordCodec, sizeOf, withoutPayload } from "./wire.ts";

@@ -155,3 +155,9 @@ export const recordCodec: Codec<Record> = union<Record>({
   lock: [5, { block: blockCodec, votes: list(VOTE) }],
   proposal: [6, { proposal: PROPOSAL }],
 });
+
+/** The codecs of proof of authority, stake and work, for `run` of `quorate/process`. */
+export const chainCodecs: { readonly messages: Codec<Message>; readonly records: Codec<Record> } = {
+  messages: messageCodec,
+  records: recordCodec,
+};

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { decode, encode, MalformedInput, Random } from "@quorate/kernel";
+import { testSamples } from "@quorate/testkit/samples";
+import { storedJson } from "@quorate/testkit/stored-files";
 
 import { parseTxId, txId } from "./tx-id.ts";
 import type { Message, Record } from "./messages.ts";
@@ -69,4 +71,16 @@ test("a transaction's name contains its coordinator, also if that has dots", () 
   for (const wrong of ["", "c", "c.1", ".1.2", "c.1.x", "c.-1.2", `c.1.${"9".repeat(16)}`]) {
     assert.equal(parseTxId(wrong), undefined, wrong);
   }
+});
+
+testSamples("records of atomic commit", recordCodec);
+
+// The search of `testSamples` cannot guess the name of a transaction, which every message has.
+test("messages are encoded as in the stored samples", async () => {
+  const votes = (["no", "readOnly"] as const).map((vote): Message => ({ type: "vote", tx, vote }));
+  const samples = [...MESSAGES, ...votes].map((message) => ({
+    message,
+    bytes: encode(messageCodec, message).join(" "),
+  }));
+  assert.deepEqual(await storedJson("messages-of-atomic-commit", () => samples), samples);
 });

@@ -79,6 +79,26 @@ describe("the guide's example works", { concurrency: 2 }, () => {
     for (const member of members) await member.prints(/ committed\n/);
   });
 
+  test("one value", async (t) => {
+    const start = save(t, exampleOf("Agree on one value", PROCESSES));
+    const members = ["a", "b", "c"].map(start);
+    const chosenBy = async (member: Program) => (await member.prints(/chosen: (\w)/))[1];
+    const chosen = await Promise.all(members.map(chosenBy));
+    for (const member of members) await member.killed();
+    chosen.push(...(await Promise.all(["b", "c"].map(start).map(chosenBy))));
+    assert.equal(new Set(chosen).size, 1);
+  });
+
+  test("a blockchain", async (t) => {
+    const start = save(t, exampleOf("A blockchain", PROCESSES));
+    const [a, ...others] = ["a", "b", "c", "d"].map(start) as [Program, ...Program[]];
+    a.write("first\n");
+    for (const member of [a, ...others]) await member.prints(/a: first/, COMMAND_MS);
+    await a.killed();
+    others[0]!.write("second\n");
+    for (const member of [...others, start("a")]) await member.prints(/^a: first\nb: second\n$/, COMMAND_MS);
+  });
+
   test("a process of one's own", async (t) => {
     const start = save(t, exampleOf("Your own process", PROCESSES));
     const members = ["a", "b", "c"].map(start);

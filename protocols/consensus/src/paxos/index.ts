@@ -9,3 +9,4 @@ export { Promises } from "./multi/promises.ts";
 export { sizesAmong } from "./multi/quorums.ts";
 export type { SynodVocabulary } from "./synod/messages.ts";
 export { Synod, type SynodConfig } from "./synod/synod.ts";
+export { synodCodecs } from "./synod/wire.ts";
