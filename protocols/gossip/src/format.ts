@@ -101,6 +101,8 @@ function requestText(request: SerfRequest): string {
       return `respond ${request.ltime}`;
     case "forceLeave":
       return `force-leave ${request.node}${request.prune ? " prune" : ""}`;
+    case "setSeeds":
+    case "endQuery":
     case "key":
     case "keyDone":
       return plainText(request);

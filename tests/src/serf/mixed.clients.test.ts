@@ -189,6 +189,21 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
       await cluster.agree("q2 alive, q4 left, r1 alive, r3 alive", ["r1", "q2", "r3"]);
     }));
 
+  test("of the -retry-join addresses that have left and started again, ours return, and HashiCorp's stay out", () =>
+    SerfCluster.with(async (cluster) => {
+      await cluster.start("r", "r1", LOCAL);
+      await cluster.start("q", "q2", LOCAL);
+      const seeds = ["r1", "q2"].map((name) => `-retry-join=${cluster.address(name)}`);
+      await cluster.start("q", "q3", { flags: [...LOCAL.flags, ...seeds] });
+      await cluster.allAlive();
+      for (const name of ["r1", "q2"]) await cluster.interrupt(name);
+      await cluster.agree("q2 left, q3 alive, r1 left", ["q3"]);
+      await cluster.start("r", "r1", LOCAL);
+      await cluster.start("q", "q2", LOCAL);
+      await cluster.agree("q2 alive, q3 alive, r1 left", ["q3"]);
+      await cluster.agree("r1 alive", ["r1"]);
+    }));
+
   test("a paused agent does not make other members fail, and returns when it continues", () =>
     SerfCluster.with(async (cluster) => {
       await startAll(cluster, "rqrq", false, LOCAL);

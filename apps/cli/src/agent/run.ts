@@ -87,7 +87,7 @@ async function start(
   terminal.write(`    Join completed. Synced with ${contacted} initial agents\n`);
 }
 
-/** Tries to join the `retry_join` addresses until it succeeds or runs out of attempts. */
+/** Tries to join the `retry_join` addresses until it succeeds or runs out of attempts. They then remain its seeds. */
 async function retryJoin(service: SerfService, settings: AgentSettings, end: (end: End) => void): Promise<void> {
   const { retry_join: places, retry_max_attempts: most, replay_on_join: replay } = settings;
   if (places.length === 0) return;
@@ -95,7 +95,7 @@ async function retryJoin(service: SerfService, settings: AgentSettings, end: (en
   for (let attempt = 1; ; attempt++) {
     try {
       await service.agent.join(places, replay);
-      return;
+      return await service.agent.keepSeeds(places);
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
       if (most > 0 && attempt > most) return end({ isExpected: false, reason: "maximum retry join attempts made" });

@@ -7,7 +7,7 @@ import type { Swim } from "../swim/swim.ts";
 import { UserEventCoalescer } from "./coalescer.ts";
 import type { SerfConfig } from "./config.ts";
 import { LamportClock } from "./lamport.ts";
-import { LTIME_MAX, type PastEvents, type UserEvent } from "./messages.ts";
+import { LTIME_MAX, type PastEvents, type SerfState, type UserEvent } from "./messages.ts";
 import type { SerfVocabulary } from "./vocabulary.ts";
 import { RecentMessages } from "./recent-messages.ts";
 
@@ -28,6 +28,8 @@ export class UserEvents {
   private readonly maxBytes: number;
   /** Counts the events queued for gossip, to give each one a unique key in the broadcast queue. */
   private count = 0;
+  /** Events from before this time are not taken from push/pulls. Gossip still delivers them, because then they are recent. */
+  private repairFloor = 0;
 
   constructor(config: SerfConfig) {
     this.maxBytes = Math.min(EVENT_BYTES_MAX, config.eventBytes);
@@ -61,13 +63,27 @@ export class UserEvents {
    * Delivers an event unless it is too old, or one with the same time, name and payload was seen before (gossip-G50).
    * Returns whether it was delivered.
    */
-  deliver(ctx: Ctx, event: UserEvent): boolean {
+  private deliver(ctx: Ctx, event: UserEvent): boolean {
     const { ltime, name, payload } = event;
     if (ltime >= LTIME_MAX || name.length + payload.length > EVENT_BYTES_MAX) return false;
     this.clock.witness(ltime);
     if (!this.recent.add(this.clock, ltime, { name, payload }, sameEvent)) return false;
     this.coalescer.put(ctx, event);
     return true;
+  }
+
+  /**
+   * Delivers the events in a push/pull that gossip has lost.
+   * @param mayBeOld - Whether they may be from before this node's start. They are then skipped, also in later push/pulls.
+   */
+  repair(ctx: Ctx, state: SerfState, mayBeOld: boolean): void {
+    if (mayBeOld && state.eventLTime < LTIME_MAX) this.repairFloor = Math.max(this.repairFloor, state.eventLTime);
+    for (const { ltime, events } of state.events) {
+      if (ltime < this.repairFloor) continue;
+      for (const { name, payload } of events) {
+        this.deliver(ctx, { type: "userEvent", ltime, name, payload, coalesce: false });
+      }
+    }
   }
 
   /** Rejects events from before `ltime`. */

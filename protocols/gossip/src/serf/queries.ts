@@ -59,8 +59,9 @@ export class Queries {
   }
 
   onRequest(ctx: Ctx, swim: Swim, request: RequestId, query: QueryRequest): void {
-    if (query.name.startsWith(INTERNAL) && query.name !== `${INTERNAL}ping`) {
-      const reason = `names that begin with ${INTERNAL} are reserved`;
+    if (query.name.startsWith(INTERNAL) && (query.name !== `${INTERNAL}ping` || query.payload.length > 0)) {
+      // These are Serf's words, which its clients show.
+      const reason = `Queries cannot contain the '${INTERNAL}' prefix`;
       return ctx.replyEagerly(request, { type: "refused", reason });
     }
     const sent = this.begin(ctx, swim, query, { type: "user" });
@@ -236,6 +237,6 @@ export function isQueryTimer(timer: SerfTimer): timer is QueryTimer {
   return timer.startsWith("query:");
 }
 
-function queryKey(ltime: LTime, id: number): `${LTime}/${number}` {
+export function queryKey(ltime: LTime, id: number): `${LTime}/${number}` {
   return `${ltime}/${id}`;
 }

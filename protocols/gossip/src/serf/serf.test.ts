@@ -291,6 +291,31 @@ test("a push/pull delivers events that gossip lost, and advances the clocks", ()
   assert.deepEqual(harness.node.clockTimes, [10, 20, 30]);
 });
 
+test("a push/pull with a member that may be older than this node delivers no past events, but gossip does", () => {
+  const harness = serfHarness(["old", "new"]);
+  receiveUser(harness, { type: "join", ltime: 2, node: "new" });
+  const repair = (member: string, ...ltimes: readonly number[]): void => {
+    const events = ltimes.map((ltime) => ({ ltime, events: [{ name: "e", payload: NOTHING }] }));
+    exchange(harness, { statusLTimes: [[member, 0]], eventLTime: Math.max(...ltimes) + 1, events });
+  };
+  repair("new", 1);
+  repair("old", 2, 3);
+  receiveUser(harness, event(3, "e"));
+  repair("old", 2, 3, 4);
+  assert.deepEqual(
+    harness.outputsOf("userEvent").map((output) => output.event.ltime),
+    [1, 3, 4],
+  );
+});
+
+test("a node whose name is claimed goes on if nobody says who owns it", () => {
+  const harness = serfHarness([]);
+  harness.receive("twin", aliveMessage("a", 1, { address: "twin" }));
+  assert.equal(harness.notesOf("conflict").length, 1);
+  harness.runFor(10_000);
+  assert.deepEqual(harness.outputsOf("nameTaken"), []);
+});
+
 test("a join without replay delivers no past events", () => {
   for (const replay of [false, true]) {
     const harness = serfHarness([]);

@@ -44,7 +44,8 @@ import type {
   SerfTimer,
   SerfVocabulary,
 } from "./vocabulary.ts";
-import { isQueryTimer, type OpenQuery, Queries, sendMessage } from "./queries.ts";
+import { isQueryTimer, type OpenQuery, Queries, queryKey, sendMessage } from "./queries.ts";
+import { Seeds } from "./seeds.ts";
 import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
 
 type Ctx = Context<SerfVocabulary>;
@@ -62,6 +63,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private readonly queries: Queries;
   private readonly coordinates: Coordinates = new Coordinates();
   private readonly snapshot: Snapshot = new Snapshot();
+  private readonly seeds: Seeds = new Seeds();
 
   /** Whether this node has found another node with its name, and is still asking the cluster which of them owns it. */
   private resolvingConflict = false;
@@ -115,6 +117,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
 
   onMessage(ctx: Ctx, from: Address, message: Message): void {
     this.swim.onMessage(this.inner(ctx), from, message);
+    if (message.type === "streamPing" || message.type === "streamAck") this.onSeedPing(ctx, from, message);
   }
 
   onUnreachable(ctx: Ctx, address: Address): void {
@@ -128,6 +131,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         return this.publish(ctx, this.members.removeOld(ctx.now));
       case "reconnect":
         return this.onReconnect(ctx);
+      case "seeds":
+        return this.pingSeed(ctx);
       case "coalesce":
       case "quiet":
         return this.memberEvents.flush(ctx);
@@ -155,10 +160,17 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         const meta = this.config.wire.packTags(request.tags);
         return this.swim.onRequest(this.inner(ctx), id, { type: "setMeta", meta });
       }
+      case "setSeeds":
+        if (this.seeds.addresses.length === 0) ctx.setTimer("seeds", this.config.probeIntervalMs);
+        this.seeds.addresses = request.addresses;
+        return ctx.replyEagerly(id, { type: "done" });
       case "userEvent":
         return this.events.onRequest(ctx, this.swim, id, request);
       case "query":
         return this.queries.onRequest(ctx, this.swim, id, request);
+      case "endQuery":
+        this.endQuery(ctx, queryKey(request.ltime, request.id));
+        return ctx.replyEagerly(id, { type: "done" });
       case "respond":
         return this.queries.respond(ctx, this.swim, id, request, request.payload);
       case "forceLeave":
@@ -217,7 +229,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       case "user":
         return this.onSerfMessage(ctx, output.body);
       case "state":
-        return this.mergeState(ctx, output.state, output.ignorePast);
+        return this.mergeState(ctx, output.state, output.replay);
       case "joined":
         return this.announceJoin(ctx);
       case "roundTrip":
@@ -263,6 +275,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         ctx.note({ type: "reaped", node: name });
       }
       if (event.change === "join") this.write(ctx, { type: "alive", name, address });
+      if (event.change === "join") this.seeds.onJoin(address);
+      // A member that counts as left without having said so to SWIM was forced to leave.
+      if (event.change === "leave" && this.swim.members.get(name)?.state !== "left") this.seeds.retire(address);
       if (event.change === "leave" || event.change === "failed") {
         this.write(ctx, { type: "notAlive", name });
       }
@@ -281,7 +296,12 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private onIntent(ctx: Ctx, intent: JoinIntent | LeaveIntent): boolean {
-    return this.apply(ctx, this.members.onIntent(intent, ctx.now, this.isStaying));
+    if (intent.type === "join") this.members.meet(intent.node);
+    // A member announces its own leave before it goes, so a later announcement is an operator's.
+    const removed = intent.type === "leave" ? this.members.addressIfGone(intent.node) : undefined;
+    const isNew = this.apply(ctx, this.members.onIntent(intent, ctx.now, this.isStaying));
+    if (isNew && removed !== undefined) this.seeds.retire(removed);
+    return isNew;
   }
 
   /** Gossips a join intent, which overrides any leave intent about this node that other members hold. */
@@ -319,7 +339,34 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private reconnect(ctx: Ctx, address: Address): void {
-    this.swim.pushPull(this.inner(ctx), { address, purpose: "join", replay: true });
+    this.swim.pushPull(this.inner(ctx), { address, purpose: "join" });
+  }
+
+  /**
+   * Pings one of the seeds that this node misses, and leaves it to that seed whether it comes back (gossip-G49). The ping goes
+   * over a stream, because the ack of a packet would carry the seed's gossip. Each member of a larger cluster pings less often.
+   */
+  private pingSeed(ctx: Ctx): void {
+    const { name, probeIntervalMs, reconnectMs } = this.config;
+    const present = this.members.withStatus("alive", "leaving");
+    ctx.setTimer("seeds", Math.min(reconnectMs, (present.length + 1) * probeIntervalMs));
+    const missing = this.seeds.missing(present);
+    if (missing.length === 0 || !this.isStaying) return;
+    // No probe or exchange has the number 0, so SWIM ignores the ack.
+    const ping: Message = { type: "streamPing", exchange: 0, seq: 0, node: "", source: { name, address: ctx.self } };
+    ctx.sendEagerly(missing[ctx.choose(missing.length)]!, ping);
+  }
+
+  /** Handles another node's {@link pingSeed}, or the ack of this node's own. */
+  private onSeedPing(ctx: Ctx, from: Address, message: Extract<Message, { type: "streamPing" | "streamAck" }>): void {
+    if (!this.isStaying) return;
+    const isAlone = this.members.size === 1;
+    if (message.type === "streamAck") {
+      if (!isAlone || !this.seeds.addresses.includes(from)) return;
+      return this.swim.pushPull(this.inner(ctx), { address: from, purpose: "join", replay: false });
+    }
+    if (message.node !== "" || message.source.address === "" || (isAlone && this.snapshot.hasLeft)) return;
+    this.swim.repairIfUnknown(this.inner(ctx), message.source);
   }
 
   // Leaving: gossip a leave intent first, then leave SWIM's membership (gossip-G43).
@@ -365,25 +412,24 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     };
   }
 
-  private mergeState(ctx: Ctx, state: SerfState, ignorePast: boolean): void {
+  private mergeState(ctx: Ctx, state: SerfState, replay: boolean | undefined): void {
     // The sender reports the next value of each Lamport clock, so the last time that it used is one less.
     this.members.clock.witness(state.ltime - 1);
     this.events.clock.witness(state.eventLTime - 1);
     this.queries.clock.witness(state.queryLTime - 1);
     const left = new Set(state.left);
+    let hasStrangers = false;
     for (const [node, ltime] of state.statusLTimes) {
+      if (this.members.meet(node)) hasStrangers = true;
       const hasLeft = left.has(node);
       this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
       // If this member is one from the snapshot file that this node is still trying to reach, stop trying. The cluster
       // knows the member but did not report it as alive, so it left or failed while this node was down.
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
-    if (ignorePast) this.events.ignoreBefore(state.eventLTime);
-    for (const { ltime, events } of state.events) {
-      for (const { name, payload } of events) {
-        this.events.deliver(ctx, { type: "userEvent", ltime, name, payload, coalesce: false });
-      }
-    }
+    if (replay === false) this.events.ignoreBefore(state.eventLTime);
+    // Members that are new to this node may bring events that it has delivered before a restart (gossip-G51).
+    this.events.repair(ctx, state, hasStrangers && replay !== true && !this.snapshot.isRecovered);
   }
 
   // Internal queries: keyring operations, and name conflicts, which a majority of the members decides (gossip-G55).
@@ -452,6 +498,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   // Snapshot.
 
   recover(record: SerfRecord): void {
+    this.snapshot.isRecovered = true;
     switch (record.type) {
       case "clock":
         return this.members.clock.witness(record.ltime);
@@ -471,7 +518,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (this.swim.members.present > 1 || !this.isStaying) return;
     const next = this.snapshot.next(this.name, ctx.self);
     if (next === undefined) return;
-    // Ask for past user events too, so that this node gets those that it missed while it was down. Events that it
+    // The reply has past user events too, so that this node gets those that it missed while it was down. Events that it
     // delivered before its restart are filtered out by the Lamport times in the snapshot file.
     this.reconnect(ctx, next.address);
     ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);

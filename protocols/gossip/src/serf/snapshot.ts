@@ -27,14 +27,20 @@ export class Snapshot {
   private reconnectsSince: number | undefined;
   private written: ClockTimes = [1, 1, 1];
   private count = 0;
+  /** Whether the node has started from a snapshot file, which tells it which events it has delivered before. */
+  isRecovered = false;
+  /** Whether the file says that the node has left its cluster, and is not to rejoin it by itself. */
+  hasLeft = false;
 
   get hasPrevious(): boolean {
     return this.previous.size > 0;
   }
 
   recover(record: SerfRecord, rejoinsAfterLeave: boolean): void {
-    if (record.type === "leave" && !rejoinsAfterLeave) this.previous.clear();
-    else if (record.type === "notAlive") this.previous.delete(record.name);
+    if (record.type === "leave" && !rejoinsAfterLeave) {
+      this.hasLeft = true;
+      this.previous.clear();
+    } else if (record.type === "notAlive") this.previous.delete(record.name);
     else if (record.type === "alive") this.previous.set(record.name, record.address);
   }
 

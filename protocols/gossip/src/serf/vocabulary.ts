@@ -8,8 +8,12 @@ import type { LTime, UserEvent, QueryFilter, Query, Tags, SerfMember, KeyOperati
 export type SerfRequest =
   | Exclude<SwimRequest, { readonly type: "setMeta" }>
   | { readonly type: "setTags"; readonly tags: Tags }
+  /** Replaces the addresses at which this node keeps looking for members of its cluster (gossip-G49). */
+  | { readonly type: "setSeeds"; readonly addresses: readonly Address[] }
   | { readonly type: "userEvent"; readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean }
   | QueryRequest
+  /** Ends a query of this node before its timeout, because nobody waits for its responses any more. */
+  | { readonly type: "endQuery"; readonly ltime: LTime; readonly id: number }
   /** Responds to a query that this node has passed to the application. Each query can be answered only once. */
   | { readonly type: "respond"; readonly ltime: LTime; readonly id: number; readonly payload: Uint8Array }
   /** Marks a failed member as having left. With `prune`, the member is removed from the list altogether. */
@@ -102,6 +106,7 @@ export type SerfTimer =
   | "reap"
   | "reconnect"
   | "rejoin"
+  | "seeds"
   /** The window for coalescing member changes is over (`coalesce`), or a quiet period has ended it early (`quiet`). */
   | "coalesce"
   | "quiet"

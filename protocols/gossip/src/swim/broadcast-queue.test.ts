@@ -57,6 +57,15 @@ test("a new message replaces the one with the same key and its count of transmis
   assert.deepEqual(taken(queue, 100, 2), []);
 });
 
+test("removing a message leaves those with fewer transmissions alone", () => {
+  const queue = new BroadcastQueue();
+  queue.put("a", suspect("a"), 20);
+  queue.put("b", suspect("b"), 20);
+  assert.deepEqual(taken(queue, 30, 9), ["b"]);
+  queue.remove("b");
+  assert.deepEqual(taken(queue, 100, 9), ["a"]);
+});
+
 test("pruning drops the messages with the most transmissions", () => {
   const queue = new BroadcastQueue();
   queue.put("old", suspect("old"), 20);

@@ -17,7 +17,7 @@ export interface Exchange {
   readonly purpose: "ping" | "repair" | "join";
   /** The join request that this exchange is part of. */
   readonly request?: RequestId;
-  /** Whether user events from before the join should be delivered. */
+  /** Whether user events from before the join should be delivered, if a join request has said so. */
   readonly replay?: boolean;
 }
 

@@ -294,7 +294,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     // Use the ping to repair lost gossip (gossip-G26). If the sender is unknown, exchange full states with it. If it is
     // believed dead, say so in the ack, so that it can refute that.
     const sender = this.members.get(source.name);
-    if (this.states.isNewAt(ctx, sender, source.address)) this.onUnknownSender(ctx, source);
+    this.repairIfUnknown(ctx, source);
     if (sender === undefined || isPresent(sender) || sender.address !== source.address) {
       return this.sendPart(ctx, to, ack);
     }
@@ -303,7 +303,9 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     ctx.sendEagerly(to, { type: "packet", parts: [ack, dead], checksum: false });
   }
 
-  private onUnknownSender(ctx: Ctx, { address }: Source): void {
+  /** Starts a push/pull with the sender of a ping, unless this node knows it (gossip-G26). */
+  repairIfUnknown(ctx: Ctx, { name, address }: Source): void {
+    if (!this.config.repairByPing || !this.states.isNewAt(ctx, this.members.get(name), address)) return;
     if (ctx.now < this.nextRepairAt || this.hasLeft) return;
     // Allow only one repair push/pull per probe interval, so that pings with forged senders cannot cause a flood.
     this.nextRepairAt = ctx.now + this.config.probeIntervalMs;
@@ -401,7 +403,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
    */
   private onPushPull(ctx: Ctx, from: Address, message: PushPull): void {
     ctx.sendEagerly(from, this.wholeState(message.exchange, true, message.join));
-    const refusal = this.merge(ctx, message, false);
+    const refusal = this.merge(ctx, message, undefined);
     if (refusal !== undefined) ctx.note({ type: "mergeRefused", reason: refusal });
   }
 
@@ -409,7 +411,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const exchange = this.exchanges.get(message.exchange);
     if (exchange === undefined) return;
     const isJoin = exchange.purpose === "join";
-    const refusal = this.merge(ctx, message, isJoin && exchange.replay !== true);
+    const refusal = this.merge(ctx, message, exchange.replay);
     if (refusal !== undefined) {
       ctx.note({ type: "mergeRefused", reason: refusal });
       return this.failExchange(ctx, message.exchange, refusal);
@@ -420,12 +422,12 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   }
 
   /** Merges all of a received state, or nothing. Returns the reason for a refusal. */
-  private merge(ctx: Ctx, message: PushPull, ignorePast: boolean): string | undefined {
+  private merge(ctx: Ctx, message: PushPull, replay: boolean | undefined): string | undefined {
     const { members, state } = message;
     const refusal = incompatibility(this.members.all(), members) ?? firstRefusal(this.config, this.members, members);
     if (refusal !== undefined) return refusal;
     for (const record of members) this.states.onRecord(ctx, record);
-    if (state !== undefined) ctx.outputEagerly({ type: "state", state, ignorePast });
+    if (state !== undefined) ctx.outputEagerly({ type: "state", state, replay });
     return undefined;
   }
 

@@ -51,6 +51,9 @@ type Response = SerfVocabulary["Response"];
 
 /** The group id of the Serf process, which is the only process on this transport. */
 const GROUP = 0;
+/** How often the seeds' names are resolved again. An agent that is alone does so sooner, because it is waiting for them. */
+const RESOLVE_MS = 30_000;
+const RESOLVE_ALONE_MS = 2000;
 
 export class Agent {
   readonly config: AgentConfig;
@@ -64,6 +67,7 @@ export class Agent {
   private ended = false;
   /** Whether the agent is leaving or has left, in which case it must not announce itself again. */
   private leaving = false;
+  private resolveTimer: NodeJS.Timeout | undefined;
 
   constructor(options: AgentOptions) {
     const { config, logger } = options;
@@ -140,6 +144,7 @@ export class Agent {
     this.ended = true;
     const { running } = this;
     this.running = undefined;
+    clearTimeout(this.resolveTimer);
     running?.lag.stop();
     running?.driver.stop();
     this.transport.close();
@@ -230,6 +235,19 @@ export class Agent {
     return contacted;
   }
 
+  /**
+   * Tells the gossip process the addresses of its seeds, now and whenever DNS changes them. It then looks for members there for
+   * as long as it runs (gossip-G49).
+   */
+  async keepSeeds(places: readonly string[]): Promise<void> {
+    if (places.length === 0) return;
+    const { addresses } = await resolveJoin(places, this.config.bind.port || DEFAULT_PORT);
+    if (this.running === undefined) return;
+    const waitMs = this.members().length < 2 ? RESOLVE_ALONE_MS : RESOLVE_MS;
+    this.resolveTimer = setTimeout(() => void this.keepSeeds(places), waitMs).unref();
+    await this.ask({ type: "setSeeds", addresses });
+  }
+
   /** Leaves the cluster. Resolves once that was gossiped. */
   async leave(): Promise<void> {
     this.leaving = true;
@@ -240,16 +258,17 @@ export class Agent {
     await this.accepted({ type: "userEvent", name, payload, coalesce });
   }
 
-  /** Sends a query. @throws AgentError */
-  async query(query: Omit<QueryRequest, "type">, sink: QuerySink): Promise<void> {
+  /** Sends a query. Returns a function that ends it before its timeout. @throws AgentError */
+  async query(query: Omit<QueryRequest, "type">, sink: QuerySink): Promise<() => void> {
     const { driver } = this.mustRun();
-    await new Promise<void>((resolve, reject) => {
+    return new Promise((resolve, reject) => {
       // Register `sink` in the callback itself rather than after an `await`, because the first responses may arrive
       // right after the callback.
       driver.request({ type: "query", ...query }, (response) => {
         if (response.type !== "asked") return reject(refusal(response));
-        this.queries.set(keyOf(response.ltime, response.id), sink);
-        resolve();
+        const { ltime, id } = response;
+        this.queries.set(keyOf(ltime, id), sink);
+        resolve(() => this.running?.driver.request({ type: "endQuery", ltime, id }, () => {}));
       });
     });
   }
@@ -349,7 +368,8 @@ export class Agent {
   }
 
   private publish(event: AgentEvent): void {
-    for (const listener of this.listeners) listener(event);
+    // A listener may subscribe or unsubscribe others. Those that it adds must not get this event.
+    for (const listener of Array.from(this.listeners)) if (this.listeners.has(listener)) listener(event);
   }
 
   private fail(error: Error): void {

@@ -4,7 +4,12 @@ import type { SerfNote } from "@quorate/gossip";
 import { PeerWarnings } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
-const WARNINGS: ReadonlySet<SerfNote["type"]> = new Set(["onlyStreams", "conflict", "mergeRefused", "dropped"]);
+const WARNINGS: Readonly<Record<string, string>> = {
+  onlyStreams: "a member answers over TCP but not over UDP: check the firewall and the advertised addresses",
+  conflict: "two addresses claim one name: give each member a name of its own",
+  mergeRefused: "another agent's member list was refused",
+  dropped: "messages were dropped, because too many were waiting",
+} satisfies Partial<Record<SerfNote["type"], string>>;
 const INFOS: ReadonlySet<SerfNote["type"]> = new Set([
   "exchangeFailed",
   "suspected",
@@ -21,13 +26,13 @@ export class NoteLog {
 
   constructor(logger: Logger) {
     this.logger = logger;
-    this.warnings = new PeerWarnings((_, type, fields) => logger.warn(fields, type));
+    this.warnings = new PeerWarnings((_, type, fields) => logger.warn(fields, WARNINGS[type] ?? type));
   }
 
   note(note: SerfNote): void {
     const { type, ...fields } = note;
     this.counts.set(type, (this.counts.get(type) ?? 0) + 1);
-    if (WARNINGS.has(type)) this.warnings.warn(JSON.stringify(fields), type, fields);
+    if (type in WARNINGS) this.warnings.warn(JSON.stringify(fields), type, fields);
     else if (INFOS.has(type)) this.logger.info(fields, type);
     else this.logger.debug(fields, type);
   }

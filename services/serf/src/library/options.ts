@@ -19,12 +19,13 @@ export interface SerfAgentOptions extends CallOptions {
   readonly advertise?: string | undefined;
   /**
    * The addresses of some members, as `host:port`. The port defaults to this agent's, a DNS name stands for all its addresses, and the
-   * list may include this member. Without seeds, the agent waits for others to join it.
+   * list may include this member. The agent keeps looking for the seeds that are not members, so they can restart at any time. Without
+   * seeds, it waits for others to join it.
    */
   readonly seeds?: readonly string[] | undefined;
   /**
    * The key that encrypts gossip, as in Serf's `encrypt_key`: 16, 24 or 32 bytes in base64. Of a list, the first key encrypts, and all
-   * of them decrypt. An agent that listens beyond its own machine needs a key, unless you pass `false` to allow plain gossip.
+   * of them decrypt. An agent that listens or has seeds beyond its own machine needs a key, unless you pass `false` to allow plain gossip.
    */
   readonly secret?: string | readonly string[] | false | undefined;
   /** What the other members see of this one, such as `{ role: "web" }`. Tags have at most 512 bytes when encoded. */

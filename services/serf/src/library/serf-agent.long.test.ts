@@ -2,35 +2,15 @@
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { describe, test, type TestContext } from "node:test";
+import { describe, test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
-import type { SerfAgentOptions } from "./options.ts";
-import { SerfAgent } from "./serf-agent.ts";
+import { listed, start } from "./agents.fixture.ts";
 
-const [KEY, OTHER_KEY] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64")) as [string, string];
 /** Long enough for any reply. The tests end their queries by `maxReplies`. */
 const collectMs = 60_000;
-
-async function start(t: TestContext, name: string, options: Partial<SerfAgentOptions> = {}) {
-  const problems: string[] = [];
-  const note = (facts: string | { err?: unknown }, text = ""): void => {
-    problems.push(typeof facts === "string" ? facts : `${text} ${String(facts.err)}`);
-  };
-  const logger = { debug() {}, info() {}, warn: note, error: note };
-  const agent = await SerfAgent.start({ name, listen: "127.0.0.1:0", logger, ...options });
-  t.after(() => agent.close({ timeoutMs: 0 }));
-  return Object.assign(agent, { problems });
-}
-
-function listed({ members }: SerfAgent): string {
-  return members
-    .map(({ name, status }) => `${name} ${status}`)
-    .toSorted()
-    .join(", ");
-}
 
 void describe("a SerfAgent", { concurrency: true }, () => {
   test("reports members that join, change their tags, leave and fail", async (t) => {
@@ -116,13 +96,20 @@ void describe("a SerfAgent", { concurrency: true }, () => {
     await until("a has joined c", () => listed(a) === "a alive, b alive, c alive", 120_000);
   });
 
-  test("admits only members with its key", async (t) => {
-    const a = await start(t, "a", { secret: [KEY, OTHER_KEY] });
-    const seeds = [a.address];
-    assert.equal(listed(await start(t, "plain", { seeds })), "plain alive");
-    assert.equal(listed(await start(t, "wrong", { seeds, secret: KEY.replace("A", "B") })), "wrong alive");
-    assert.equal(listed(await start(t, "b", { seeds, secret: [OTHER_KEY, KEY] })), "a alive, b alive");
-  });
+  for (const [how, timeoutMs] of [
+    ["leave", collectMs],
+    ["crash", 0],
+  ] as const) {
+    test(`seeds that restart together after a ${how} rejoin`, async (t) => {
+      const seeds = [1, 2].map(() => `${ownAddress()}:7946`);
+      const startSeeds = () => Promise.all(seeds.map((listen, i) => start(t, `s${i}`, { listen, seeds })));
+      const before = await startSeeds();
+      const c = await start(t, "c", { seeds });
+      await Promise.all(before.map((seed) => seed.close({ timeoutMs })));
+      const after = await startSeeds();
+      await until("all have joined", () => [c, ...after].every((a) => listed(a) === "c alive, s0 alive, s1 alive"));
+    });
+  }
 
   test("stops if the cluster has its name at another address", async (t) => {
     const a = await start(t, "a");
@@ -133,28 +120,5 @@ void describe("a SerfAgent", { concurrency: true }, () => {
     assert.match(errors[0]!.message, /already has a member b/);
     await assert.rejects(twin.event("x"), errors[0]);
     await twin.close();
-  });
-
-  test("refuses wrong options and arguments, and frees its port after a failed start", async (t) => {
-    const a = await start(t, "a");
-    const listen = `${ownAddress()}:7946`;
-    const failing = (options: object) => SerfAgent.start({ name: "b", listen, ...options });
-    for (const options of [{ port: 1 }, { listen: "7946" }, { seeds: "a" }, { seeds: ["7946"] }, { profile: "x" }]) {
-      await assert.rejects(failing(options), TypeError);
-    }
-    await assert.rejects(failing({ listen: "0.0.0.0:0" }), /pass a secret/);
-    await assert.rejects(failing({ secret: "a password" }), /openssl rand/);
-    await assert.rejects(failing({ tags: { a: "x".repeat(512) } }), RangeError);
-    await assert.rejects(failing({ listen: a.address }), { code: "address" });
-    const cancelling = new AbortController();
-    const cancelled = failing({ signal: cancelling.signal });
-    cancelling.abort();
-    await assert.rejects(cancelled, { code: "cancelled" });
-    await start(t, "b", { listen });
-    await assert.rejects(a.event("é".repeat(200), "x".repeat(200)), RangeError);
-    await assert.rejects(a.query("q", "x".repeat(1024)), RangeError);
-    await assert.rejects(a.setTags({ a: "x".repeat(512) }), RangeError);
-    await assert.rejects(a.event("e", { json: true } as never), TypeError);
-    await assert.rejects(a.query("q", "", { collectMs, timeoutMs: 1 }), { code: "unavailable", outcome: "unknown" });
   });
 });

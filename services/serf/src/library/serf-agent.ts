@@ -87,8 +87,6 @@ export class SerfAgent {
   private readonly interruptions = new Set<() => void>();
   /** The error with which calls reject once the agent is closed or has stopped. */
   private ended: QuorateError | undefined;
-  /** Ends the attempts to reach the seeds. */
-  private readonly ending = new AbortController();
   private closing: Promise<void> | undefined;
 
   private constructor(agent: Agent, address: string, logger: Log) {
@@ -120,7 +118,7 @@ export class SerfAgent {
     });
     const started: SerfAgent = new SerfAgent(agent, address, logger);
     try {
-      await waitFor(joinSeeds(agent, seeds, logger, started.ending.signal), options, "no seed has answered");
+      await waitFor(joinSeeds(agent, seeds, logger), options, "no seed has answered");
     } catch (error) {
       await started.close({ timeoutMs: 0 });
       throw error;
@@ -150,7 +148,7 @@ export class SerfAgent {
 
   /**
    * Broadcasts an event to all members, including this one, and resolves once it is queued for gossip. Each member receives it
-   * at most once. Events can arrive in any order, and a member that is cut off for long may miss some.
+   * at most once. Events can arrive in any order, and some are lost in a burst, or while a member is cut off.
    * @param payload - Together with the name, it may have 512 bytes.
    * @throws RangeError if the event is too large, or QuorateError `closed`.
    * @example
@@ -166,7 +164,7 @@ export class SerfAgent {
    * Asks all members, including this one, and resolves to the replies that have arrived within `collectMs`. A reply is one UDP packet,
    * so it can be lost, and a member without a handler for the query sends none.
    * @param payload - Together with the name, the filters and the sender's address, it may have 1,024 bytes.
-   * @throws RangeError if the query is too large, or 1,024 others are open. QuorateError `cancelled`, `closed`, or `unavailable`
+   * @throws RangeError if the query is too large, or 1,024 other calls are in progress. QuorateError `cancelled`, `closed`, or `unavailable`
    *   if you have set a `timeoutMs` that ends before `collectMs`. Members may have handled the query all the same.
    * @example
    * for (const { from, text } of await agent.query("load", "", { tags: { role: "web" } })) console.log(from, text);
@@ -179,6 +177,7 @@ export class SerfAgent {
     if (maxReplies !== Infinity) checkWholeNumber("maxReplies", maxReplies, 1);
     const filters = filtersOf(options);
     const query = { name, payload: bytesOf(payload), filters, ack: false, relayFactor: 0, timeoutMs: collectMs };
+    let asked: Promise<() => void> | undefined;
     const collected = new Promise<SerfReply[]>((resolve, reject) => {
       const replies: SerfReply[] = [];
       const onResponse = (from: string, bytes: Uint8Array): void => {
@@ -187,9 +186,15 @@ export class SerfAgent {
       };
       // An agent that stops also ends its queries, whose replies are then incomplete.
       const onDone = (): void => (this.agent.isRunning ? resolve(replies) : undefined);
-      this.accepted(this.agent.query(query, { onAck: () => {}, onResponse, onDone })).catch(reject);
+      asked = this.accepted(this.agent.query(query, { onAck: () => {}, onResponse, onDone }));
+      asked.catch(reject);
     });
-    return this.wait(collected, { signal, timeoutMs });
+    try {
+      return await this.wait(collected, { signal, timeoutMs });
+    } finally {
+      // The query would otherwise count as open until `collectMs` has passed.
+      asked?.then((end) => end()).catch(() => {});
+    }
   }
 
   /**
@@ -259,7 +264,6 @@ export class SerfAgent {
 
   private end(error: QuorateError): void {
     this.ended ??= error;
-    this.ending.abort();
     this.handlers.clear();
     for (const interrupt of this.interruptions) interrupt();
   }
@@ -296,8 +300,8 @@ export class SerfAgent {
   }
 
   /** Waits for the agent to accept a request. A running agent refuses only what exceeds one of its limits. */
-  private async accepted(request: Promise<void>): Promise<void> {
-    await request.catch((cause: unknown) => {
+  private async accepted<T>(request: Promise<T>): Promise<T> {
+    return request.catch((cause: unknown) => {
       if (this.agent.isRunning) throw new RangeError(messageOf(cause), { cause });
       throw new QuorateError("closed", "the agent is closed", "never", { cause });
     });

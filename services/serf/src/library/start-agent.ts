@@ -35,19 +35,20 @@ export async function startAgent(
   if (serfWire.packTags(tags).length > META_BYTES) throw new RangeError(`tags must have at most ${META_BYTES} bytes`);
   if (!PROFILE_NAMES.includes(profile)) throw new TypeError(`profile must be one of ${PROFILE_NAMES.join(", ")}`);
   if (!Array.isArray(seeds)) throw new TypeError("seeds must be an array of host:port");
-  for (const seed of seeds as readonly string[]) addressOf("a seed", seed, DEFAULT_PORT);
+  const seedAddresses = (seeds as readonly string[]).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
   const keyring = secret === undefined || secret === false ? undefined : keyringOf([secret].flat());
   const bind = await resolved(
     "listen",
     options.listen ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0"),
     DEFAULT_PORT,
   );
-  if (secret === undefined && !isLoopback(bind.host)) {
-    throw new TypeError(`other machines can reach ${bind.host}, so pass a secret, or secret: false for plain gossip`);
+  const remote = [bind, ...seedAddresses].find(({ host }) => !isLoopback(host));
+  if (secret === undefined && remote !== undefined) {
+    throw new TypeError(`other machines can reach ${remote.host}, so pass a secret, or secret: false for plain gossip`);
   }
   const advertise = options.advertise === undefined ? undefined : await resolved("advertise", options.advertise, 0);
-  // Listeners get each change of a member at once, whereas scripts get them in batches.
-  const protocol = { coalesceMs: 0 };
+  // Listeners get each change of a member and each event at once, whereas scripts get them in batches.
+  const protocol = { coalesceMs: 0, userCoalesceMs: 0 };
   const config = agentConfig(name, { bind, advertise, profile, tags: { ...tags }, keyring, protocol });
   useRe2(re2js);
   const agent = new Agent({ config, logger: forwardingLogger(logger), onStopped });

@@ -18,8 +18,6 @@ const VERSION = 1;
 const NS_PER_MS = 1_000_000;
 /** Maximum number of Serf queries that have been passed to one client and still await its response. */
 const PENDING = 1024;
-/** Prefix of Serf's internal queries. Clients may send `_serf_ping` only. */
-const INTERNAL = "_serf_";
 
 export interface SessionOptions {
   readonly agent: Agent;
@@ -287,9 +285,6 @@ export class Session {
 
   private async query(seq: number, asked: BodyOf<"query">): Promise<true> {
     const { name, payload, requestAck, relayFactor, timeoutNs } = asked;
-    if (name.startsWith(INTERNAL) && (name !== `${INTERNAL}ping` || payload.length > 0)) {
-      throw new AgentError(`Queries cannot contain the '${INTERNAL}' prefix`);
-    }
     const { connection } = this;
     const send = (type: "ack" | "response" | "done", from: string, bytes: Uint8Array | undefined): void =>
       connection.publish(seq, [replies.queryRecord, { type, from, payload: bytes }]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Packet, Part } from "@quorate/gossip";
+import { type Packet, type Part, VERSIONS, type Versions } from "@quorate/gossip";
 import fc from "fast-check";
 
 import { Keyring } from "./keyring.ts";
@@ -166,4 +166,13 @@ test("arbitrary bytes and damaged packets cause faults, not exceptions", () => {
       },
     ),
   );
+});
+
+test("a member's versions are kept if they differ from ours in any place", () => {
+  for (const place of VERSIONS.keys()) {
+    const versions: [...Versions] = [...VERSIONS];
+    versions[place]!++;
+    const part: Part = { type: "alive", node: "a", address: "10.0.0.1:7946", incarnation: 1, meta: key(1), versions };
+    assert.deepEqual(decodePart(encodePart(part)), part);
+  }
 });
