@@ -36,6 +36,7 @@ declare -A recipes=(
   [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [hocuspocus-redis]="from_npm @hocuspocus/server@4.8.0 @hocuspocus/extension-database@4.7.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
+  [job-queues]="from_project job-queues $(git hash-object tests/job-queues/package.json)" # For simulate.
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
   [libraries]="from_project libraries $(git hash-object tests/libraries/package.json)" # Popular packages, which simulate must tolerate.

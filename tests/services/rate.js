@@ -1,6 +1,6 @@
 /**
  * Runs the Express shop's seeds twice, for `bench/src/package/simulate-postgres.bench.ts`. It prints the speed of the second
- * pass, and how many seeds gave the same results at the same virtual times in both.
+ * pass, and how many seeds gave the same results at the same virtual times in both. Its arguments are the number of seeds and the database's clock.
  */
 
 import { simulate } from "quorate/testing";
@@ -10,11 +10,12 @@ import { open } from "./stores/pg.js";
 import { database, story } from "./story.js";
 
 const seeds = Number(process.argv[2]);
+const clock = process.argv[3] ?? database.clock;
 
 async function pass() {
   const histories = [];
   const [startMs, cpu] = [performance.now(), process.cpuUsage()];
-  await simulate({ seeds, postgres: database }, async (context) => {
+  await simulate({ seeds, postgres: { ...database, clock } }, async (context) => {
     const history = (histories[context.seed - 1] = []);
     const record = ({ socket }, response) =>
       response.on("close", () => history.push(socket.remoteAddress, response.statusCode, Date.now()));

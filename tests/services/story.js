@@ -11,6 +11,7 @@ export const database = {
   url: process.env.DATABASE_URL,
   setup: `CREATE TABLE wallets (id int PRIMARY KEY, cents int); INSERT INTO wallets VALUES (1, 0);
     CREATE TABLE topups (id text PRIMARY KEY)`,
+  clock: "virtual",
 };
 
 async function user({ index }) {

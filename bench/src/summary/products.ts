@@ -167,7 +167,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   simulate: {
     name: "Simulation tests",
     benchmarks: ["simulate-postgres"],
-    needs: ["debian", "services"],
+    needs: ["debian", "job-queues", "services"],
     peers: () => ({ floor: "real sockets, without faults" }),
   },
   "simulated-nodes": { name: "Simulated nodes", benchmarks: ["simulate"], needs: [], ...itself("real nodes") },

@@ -9,7 +9,7 @@ import { bodyText, type Envelope, Messaging } from "./messaging.ts";
 import { OwnModules } from "./modules.ts";
 import type { AnyFormat } from "./recording.ts";
 import { serve } from "./serve.ts";
-import { Supervisor } from "./supervisor.ts";
+import { crashWithRejection, Supervisor } from "./supervisor.ts";
 import { TEST, type World, type WorldNode } from "./world.ts";
 
 /**
@@ -38,6 +38,7 @@ export interface HostDefinition<Result> {
   readonly env?: HostOptions["env"];
   readonly ownPackages?: HostOptions["ownPackages"];
   readonly listens?: HostOptions["listens"];
+  readonly unhandledRejections?: HostOptions["unhandledRejections"];
 }
 
 export class AppHost<Result> implements WorldNode {
@@ -113,10 +114,11 @@ export class AppHost<Result> implements WorldNode {
   }
 
   private begin(): void {
-    const { name, index, main, env } = this.definition;
+    const { name, index, main, env, unhandledRejections } = this.definition;
     const [process, messaging] = [this.process, this.messaging!];
     if (env !== undefined || typeof main === "string")
       process.env = outside(() => ({ ...globalThis.process.env, ...env }));
+    if (unhandledRejections === "crash") process.onRejection = (error) => crashWithRejection(process, error);
     const run = async (): Promise<void> => {
       const self = messaging.self(index, (handler) => serve(process, handler));
       // The cast is safe because a host with an entry file has no result.

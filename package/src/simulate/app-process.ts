@@ -12,7 +12,7 @@ import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kern
 
 import type { HostClock } from "./host-clock.ts";
 import { Tcp } from "./tcp.ts";
-import type { World } from "./world.ts";
+import type { Rejection, World } from "./world.ts";
 
 export const running: AsyncLocalStorage<AppProcess | undefined> = new AsyncLocalStorage();
 
@@ -50,7 +50,9 @@ export class AppProcess implements Process<Vocabulary> {
   /** The process's own `process.env`, if it has one. */
   env: NodeJS.ProcessEnv | undefined;
   /** Decides what follows the end of a process that was started from an entry file. See `supervisor.ts`. */
-  supervisor: { onError(error: unknown): void; exit(code: unknown): never } | undefined;
+  supervisor: { onError(error: unknown, rejection?: Rejection): void; exit(code: unknown): never } | undefined;
+  /** If this is set, it takes the unhandled rejections, which then do not fail the run. */
+  onRejection: ((error: unknown) => void) | undefined;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
   /** The host's date at that time. */
@@ -149,10 +151,11 @@ export class AppProcess implements Process<Vocabulary> {
   }
 
   /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
-  fail(error: unknown): void {
+  fail(error: unknown, rejection?: Rejection): void {
     if (!this.isAlive) return;
-    if (this.supervisor === undefined) this.world.fail(error, this.name);
-    else this.supervisor.onError(error);
+    if (rejection !== undefined && this.onRejection !== undefined) this.onRejection(error);
+    else if (this.supervisor === undefined) this.world.fail(error, this.name, rejection);
+    else this.supervisor.onError(error, rejection);
   }
 
   stop(): void {

@@ -53,10 +53,12 @@ export class SimulationFailure extends Error {
 }
 
 const ID_ADVICE =
-  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's now() and gen_random_uuid() do not follow it.";
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed. PostgreSQL's gen_random_uuid() does not follow it, and its now() only with the virtual clock.";
 const STATE_ADVICE = `If the test uses PostgreSQL, the server may have given a contended row to another statement, which is no fault of the test. Otherwise, some state outlives a run, such as a counter or a cache in a shared module or on globalThis. Create it inside the test's function or in the modules of an entry file, or name its package in ownPackages. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
 const START_ADVICE =
   "Check that the test waits for that server, and that its entry file reaches its call of listen. A condition on NODE_ENV may skip the call, because hosts inherit the test runner's variables unless the env option sets them.";
+const REJECTION_ADVICE =
+  'An unhandled rejection ends a real process. To treat it as a crash and search on, give the host the option { unhandledRejections: "crash" }. Only if the promise is the start of a server, such as a call of bootstrap(), pass { listens: true } instead.';
 
 type Replay = "same" | "similar" | "different" | "spoiled";
 
@@ -101,6 +103,7 @@ export function failureOf(
     ...(injected.length === 0 && unstarted.length > 0
       ? [`These hosts had not begun to listen: ${unstarted.join(", ")}. ${START_ADVICE}`]
       : []),
+    ...(failure?.rejection === undefined || failure.node === TEST ? [] : [REJECTION_ADVICE]),
     ...REPLAYS[replay],
     `${replay === "same" ? "Repeat" : "Try to repeat"} it with QUORATE_SEED=${seed} in the environment.`,
     ...(timelineFile === undefined ? [] : [`Read the whole timeline in ${timelineFile}`]),
@@ -152,7 +155,12 @@ function differenceOf(first: Outcome, second: Outcome, aspect: (line: Line) => s
 
 function errorText({ failure }: Outcome): string {
   const { name, message } = Object(failure?.error) as Partial<Error>;
-  return message === undefined ? inspect(failure?.error) : `${name}: ${message.trimEnd()}`;
+  const text = message === undefined ? inspect(failure?.error) : `${name}: ${message.trimEnd()}`;
+  if (failure?.rejection === undefined) return text;
+  const { origin } = failure.rejection;
+  const where =
+    origin.length === 0 ? [] : ["Nothing awaits or catches the promise that was created", ...origin.map(indented)];
+  return [`An unhandled rejection: ${text}`, ...where].join("\n");
 }
 
 function timelineText(timeline: readonly Line[]): string[] {

@@ -1,7 +1,7 @@
 /** The clocks of one simulated host. They belong to the machine, so their errors outlast a restart of its process. */
 
 /** The date at which every run begins. The simulated cluster's clocks use the same one. */
-const ORIGIN_MS = Date.UTC(2030, 0);
+export const ORIGIN_MS: number = Date.UTC(2030, 0);
 
 export class HostClock {
   /** How far the simulator's faults have set the wall clock forward. A negative value sets it back. */

@@ -70,6 +70,12 @@ export interface HostOptions {
    * program to which a client tries to connect.
    */
   readonly listens?: boolean | undefined;
+  /**
+   * What follows if this host leaves a rejected promise unhandled. With `"fail"`, the default, the test fails. With
+   * `"crash"`, the host crashes, as a real Node process would, and restarts a second later. That lets a search go on past
+   * a rejection in a library that you cannot change.
+   */
+  readonly unhandledRejections?: "fail" | "crash" | undefined;
 }
 
 /**
@@ -135,6 +141,12 @@ export interface PostgresOptions {
    * database. It runs once, outside of the simulation, so it may start your migration tool as a child process.
    */
   readonly setup?: string | ((url: string) => unknown) | undefined;
+  /**
+   * With `"virtual"`, `now()` and its relatives follow the simulation's time, so that delayed jobs become due and leases
+   * expire. This needs a superuser, and changes only the simulation's own database. `CURRENT_TIMESTAMP` follows only as
+   * a column's default; the guide lists all that keeps the real time. Default: `"real"`.
+   */
+  readonly clock?: "real" | "virtual" | undefined;
 }
 
 /**

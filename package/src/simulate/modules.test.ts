@@ -130,6 +130,66 @@ test("a fault excuses a server's uncaught error only until it listens", async (t
   assert.match(await reportOf(false), /on the host "server".*\n.*fetch failed[^]*pass \{ listens: true \}/);
 });
 
+test("a worker's unhandled rejection is reported with the call that lacks an await", async (t) => {
+  const main = project(t, {
+    "main.js": `async function report() { await fetch("http://test"); }
+      function forgetful() { report(); }
+      setTimeout(forgetful, 10);`,
+  });
+  const { message, timeline } = await failureOf(CALM, async ({ host, serve, network }) => {
+    serve(() => new Response());
+    host("worker", main);
+    network.isolate("worker");
+    await sleep(15_000);
+  });
+  assert.match(message, /on the host "worker".*\n +An unhandled rejection: TypeError: fetch failed\n/);
+  assert.match(message, /was created\n +at report .*main\.js:1:\d+\)\n +at .*forgetful .*main\.js:2:/);
+  assert.match(message, /unhandledRejections: "crash"/);
+  assert.doesNotMatch(timeline.join("\n"), /listens/);
+});
+
+test("an unhandled rejection can count as a crash, but an uncaught exception still fails the test", async (t) => {
+  const main = project(t, {
+    "main.js": `let count = 0;
+      ${HTTP}.createServer(({ url }, response) => {
+        if (url === "/reject") Promise.reject(new Error("unheard"));
+        else if (url === "/throw") throw new Error("boom");
+        else response.end(String(++count));
+      }).listen(80);`,
+  });
+  const { message } = await failureOf(CALM, async ({ host }) => {
+    host("server", main, { unhandledRejections: "crash" });
+    assert.deepEqual([await ask("server"), await ask("server")], ["1", "2"]);
+    await assert.rejects(ask("server/reject"));
+    await sleep(1100);
+    assert.equal(await ask("server"), "1");
+    await ask("server/throw");
+  });
+  assert.match(message, /"server".*\n +Error: boom[^]*server +crashes with an unhandled rejection: unheard/);
+  assert.doesNotMatch(message, /unhandledRejections/);
+});
+
+test("a wrong value of unhandledRejections is refused", async () => {
+  const options = { unhandledRejections: "ignore" as "crash" };
+  const { message } = await failureOf(CALM, ({ hosts }) => hosts(1, () => {}, options));
+  assert.match(message, /must be "fail" or "crash"/);
+});
+
+test("a host's crash with an unhandled rejection excuses the exit of a program that has lost it", (t) => {
+  const main = project(t, { "main.js": `fetch("http://server").then(() => process.exit(0), () => process.exit(1));` });
+  return simulate(CALM, async ({ host }) => {
+    let requests = 0;
+    const answer = (): Promise<Response> => {
+      if (++requests === 1) void Promise.reject(new Error("unheard"));
+      return sleep(10, new Response());
+    };
+    host("server", (self) => self.serve(answer), { unhandledRejections: "crash" });
+    host("client", main);
+    await sleep(5000);
+    assert.equal(requests, 2);
+  });
+});
+
 test(
   "an ES entry file is the main module, and the modules that it imports are not",
   { skip: !HAS_HOOKS },

@@ -15,6 +15,7 @@ import { patchFetch } from "./fetch.ts";
 import { patchModules } from "./modules.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
+import { originOf } from "./rejections.ts";
 import { patchSockets } from "./sockets.ts";
 import { adoptCryptoJob, adoptZlib, awaitCallback, isOfAddon, patchThreadPool } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
@@ -80,9 +81,9 @@ function install(): void {
  * timeline. The test runner must not see the error, because it would fail the test at once without them.
  */
 function catchStrayErrors(): void {
-  patches.divert(mainGlobal.process, "emit", (process, [event, error], original) => {
+  patches.divert(mainGlobal.process, "emit", (process, [event, error, promise], original) => {
     if (event !== "unhandledRejection" && event !== "uncaughtException") return outside(original);
-    process.fail(error);
+    process.fail(error, event === "unhandledRejection" ? { origin: originOf(promise) } : undefined);
     // The error has interrupted Node's queue of callbacks. The rest of it must run before the next step or the run's end.
     process.world.waitFor(outside(() => new Promise((resolve) => setImmediate(resolve))));
     return true;

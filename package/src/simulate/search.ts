@@ -8,6 +8,7 @@
 import { EscapeError } from "./escapes.ts";
 import { failureOf, repetitionWarning, SimulationFailure, unstartedFailure } from "./failure.ts";
 import type { Listed } from "./faults.ts";
+import { recordingOrigins } from "./rejections.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { shrink, signatureOf } from "./shrink.ts";
 import type { Detail } from "./world.ts";
@@ -131,7 +132,7 @@ export class Search {
     if (one.schedule !== other.schedule) [one, other] = [other, await run()];
     const warning = repetitionWarning(one, other);
     const kind = one.schedule === other.schedule ? "values" : "timing";
-    // PostgreSQL's timestamps and generated ids differ in every run, and the user can do nothing about that.
+    // The ids that PostgreSQL generates, and the times of its real clock, differ in every run, and the user can do nothing about that.
     if (kind === "values" && this.scenario.database !== undefined) return;
     if (warning === undefined || this.warned.has(kind)) return;
     this.warned.add(kind);
@@ -152,7 +153,7 @@ export class Search {
     // Shrinking many faults takes many runs. If the test runner's timeout ends them, the user must still learn the seed.
     if (repeated.injected.length > 1) console.error(`Seed ${seed} has failed. Looking for the faults that matter…`);
     const { faults, isComplete } = await shrink(scenario, repeated);
-    const shrunk = await runOnce(scenario, seed, "trace", faults);
+    const shrunk = await recordingOrigins(() => runOnce(scenario, seed, "trace", faults));
     if (!isSame(shrunk)) throw failureOf(repeated, "different");
     const replay = repeated.schedule === failed.schedule ? "same" : "similar";
     throw failureOf(shrunk, replay, { faultsBefore: repeated.injected.length, isComplete });

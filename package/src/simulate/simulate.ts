@@ -60,7 +60,7 @@ const FAULT_KINDS: readonly FaultKind[] = [
  * create all of its state itself.
  * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
  *   thrown if the code uses a real socket or a child process, or writes a file, and if a server's entry file never listens.
- * @throws QuorateError `refused` if PostgreSQL cannot be reached, or does not let us create a database.
+ * @throws QuorateError `refused` if PostgreSQL cannot be reached, or its role may not create a database or replace its clock.
  * @throws QuorateError `cancelled` or `unavailable` if `signal` or `timeoutMs` ends it before the last seed.
  * @throws TypeError or RangeError for an invalid option.
  * @example

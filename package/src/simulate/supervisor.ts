@@ -7,6 +7,7 @@ import { messageOf } from "@quorate/kernel";
 
 import { type AppProcess, outside } from "./app-process.ts";
 import { tcpOf } from "./tcp.ts";
+import type { Rejection } from "./world.ts";
 
 /** How long after its exit a program is started again. */
 const RESTART_MS = 1000;
@@ -36,16 +37,18 @@ export class Supervisor {
   }
 
   /** Handles an uncaught error. A program is starting until it listens, or until its top-level code has ended if it is no server. */
-  onError(error: unknown): void {
+  onError(error: unknown, rejection?: Rejection): void {
     const { world, name, tcp } = this.process;
     if (tcp.ports.size === 0 && this.hasMetFault) {
-      if (!this.isLoaded || this.listens) return this.restart(error);
-      world.note(
-        name,
-        "fails. If it is a server that was still starting, pass { listens: true } to have it restarted.",
-      );
+      if (!this.isLoaded || this.listens) return restart(this.process, `exits: ${messageOf(error)}`);
+      // An unhandled rejection gets its advice from the report.
+      if (rejection === undefined)
+        world.note(
+          name,
+          "fails. If it is a server that was still starting, pass { listens: true } to have it restarted.",
+        );
     }
-    world.fail(error, name);
+    world.fail(error, name, rejection);
   }
 
   /** Ends the program as `process.exit` does. Nobody reports the error that this throws, because the process is dead. */
@@ -58,9 +61,9 @@ export class Supervisor {
     const error = new Error(`the process exited with the code ${code}`);
     if (!isAlive) throw error;
     if (code === 0) {
-      this.stop("exits");
+      stop(this.process, "exits");
       this.onDone();
-    } else if (this.hasMetFault) this.restart(error);
+    } else if (this.hasMetFault) restart(this.process, `exits: ${messageOf(error)}`);
     else world.fail(error, name);
     throw error;
   }
@@ -70,19 +73,26 @@ export class Supervisor {
     const { tcp, world } = this.process;
     return tcp.hasConnected && world.disturbedUntilMs >= this.startMs;
   }
+}
 
-  private restart(error: unknown): void {
-    const { world, name, tcp } = this.process;
-    this.stop(`exits: ${messageOf(error)}`);
-    world.after(RESTART_MS, () => {
-      // The test may have restarted the host in the meantime.
-      if (tcpOf(world, name) === tcp) world.perform({ type: "start", node: name });
-    });
-  }
+/** Treats an unhandled rejection as a crash, for a host with `unhandledRejections: "crash"`. */
+export function crashWithRejection(process: AppProcess, error: unknown): void {
+  const { world } = process;
+  // Like any other crash, this one excuses a program that gives up because it has lost this host.
+  world.disturbedUntilMs = Math.max(world.disturbedUntilMs, world.now + RESTART_MS);
+  restart(process, `crashes with an unhandled rejection: ${messageOf(error)}`, "fault");
+}
 
-  private stop(text: string): void {
-    const { world, name } = this.process;
-    world.note(name, text);
-    outside(() => world.simulation.crash(name));
-  }
+function restart(process: AppProcess, text: string, about?: "fault"): void {
+  const { world, name, tcp } = process;
+  stop(process, text, about);
+  world.after(RESTART_MS, () => {
+    // The test may have restarted the host in the meantime.
+    if (tcpOf(world, name) === tcp) world.perform({ type: "start", node: name });
+  });
+}
+
+function stop({ world, name }: AppProcess, text: string, about?: "fault"): void {
+  world.note(name, text, about);
+  outside(() => world.simulation.crash(name));
 }

@@ -111,8 +111,8 @@ export function createContext(
 }
 
 function checkHostOptions(options: HostOptions, isFile: boolean): void {
-  checkOptionNames(options, { reliable: true, env: true, ownPackages: true, listens: true });
-  const { reliable = false, env = {}, ownPackages, listens } = options;
+  checkOptionNames(options, { reliable: true, env: true, ownPackages: true, listens: true, unhandledRejections: true });
+  const { reliable = false, env = {}, ownPackages, listens, unhandledRejections = "fail" } = options;
   const hasStrings = (values: object): boolean => Object.values(values).every((value) => typeof value === "string");
   if (typeof reliable !== "boolean") throw new TypeError("reliable must be true or false");
   if (typeof env !== "object" || !hasStrings(env))
@@ -121,6 +121,8 @@ function checkHostOptions(options: HostOptions, isFile: boolean): void {
     throw new TypeError("ownPackages must be an array of names, and needs a host with an entry file");
   if (listens !== undefined && !(isFile && typeof listens === "boolean"))
     throw new TypeError("listens must be true or false, and needs a host with an entry file");
+  if (!["fail", "crash"].includes(unhandledRejections))
+    throw new TypeError('unhandledRejections must be "fail" or "crash"');
 }
 
 function createNetwork(world: World): Network {

@@ -33,6 +33,11 @@ export interface WorldNode {
   tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }
 
+/** Marks an error as an unhandled rejection. `origin` holds the stack frames that created the promise, if they are known. */
+export interface Rejection {
+  readonly origin: readonly string[];
+}
+
 /** How much of a run is recorded. Each level includes the one before it, and is slower. */
 export type Detail = "nothing" | "timeline" | "trace";
 
@@ -59,7 +64,9 @@ export class World {
   readonly timeline: Line[] = [];
   readonly trace: Trace | undefined;
   /** The first thing that went wrong. It is wrapped, because JavaScript can also throw `undefined`. */
-  failure: { readonly error: unknown; readonly node: NodeId | undefined } | undefined;
+  failure:
+    | { readonly error: unknown; readonly node: NodeId | undefined; readonly rejection: Rejection | undefined }
+    | undefined;
   isOver = false;
   /** The time at which the last fault so far ends. We cannot know that for a fault that the test has caused. */
   disturbedUntilMs = -1;
@@ -235,8 +242,8 @@ export class World {
   }
 
   /** Ends the run as a failure, unless it has already ended. */
-  fail(error: unknown, node?: NodeId): void {
-    if (!this.isOver) this.failure ??= { error, node };
+  fail(error: unknown, node?: NodeId, rejection?: Rejection): void {
+    if (!this.isOver) this.failure ??= { error, node, rejection };
   }
 
   /**

@@ -19,7 +19,7 @@ const PLACES = [
   peerFile("opentelemetry", "node_modules"),
   peerFile("orms", "node_modules"),
   path.join(ROOT, "node_modules"),
-  ...["guide-types", "nestjs", "frameworks", "hocuspocus", "libraries", "subsquid", "tools"].map((peer) =>
+  ...["guide-types", "nestjs", "frameworks", "hocuspocus", "job-queues", "libraries", "subsquid", "tools"].map((peer) =>
     peerFile(peer, "node_modules"),
   ),
 ];

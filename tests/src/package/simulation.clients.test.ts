@@ -22,8 +22,12 @@ before(async () => {
   fs.symlinkSync(path.join(TOOLS, "vitest"), path.join(installed.directory, "node_modules/vitest"));
   for (const name of ["express", "pg"])
     fs.symlinkSync(peerFile("services", `node_modules/${name}`), path.join(installed.directory, "node_modules", name));
+  fs.symlinkSync(
+    peerFile("job-queues", "node_modules/pg-boss"),
+    path.join(installed.directory, "node_modules/pg-boss"),
+  );
   // Each project finds its packages in its own folder, and Quorate in the folder above.
-  for (const name of ["libraries", "services"]) {
+  for (const name of ["job-queues", "libraries", "services"]) {
     const project = path.join(installed.directory, name);
     fs.cpSync(path.join(ROOT, "tests", name), project, { recursive: true });
     fs.symlinkSync(peerFile(name, "node_modules"), path.join(project, "node_modules"));
@@ -53,7 +57,7 @@ test("each test in the guide passes, or fails with the text that the guide shows
     assert.ok(comparable(again.stdout).includes(comparable(shown).trim()), again.stdout);
     const traceFile = /quorate lab (\S+)/.exec(stdout)![1]!;
     const replayed = await installed.shell(`npx quorate replay ${traceFile}`);
-    assert.match(replayed.stdout, /bank receives from shop|UPDATE seats/, replayed.stderr);
+    assert.match(replayed.stdout, /bank receives from shop|UPDATE seats|mailer/, replayed.stderr);
   }
 });
 
@@ -106,7 +110,12 @@ for (const [version, node] of [
 
 test("a real PostgreSQL runs in lock step, and no database of a simulation is left", async () => {
   await installed.succeeds(`${ENV} node --test services/test/postgres.test.js`);
+  await installed.succeeds(`${ENV} node --test services/test/clock.test.js`);
   assert.equal(await postgres.sql("SELECT datname FROM pg_database WHERE datname LIKE 'quorate%'"), undefined);
+});
+
+test("pg-boss and Graphile Worker follow the database's virtual clock", async () => {
+  await installed.succeeds(`${ENV} node --test job-queues/test/queues.test.js`);
 });
 
 /** Tests for any runner. The header of each runner provides the modules and `test`. */

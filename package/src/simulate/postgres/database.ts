@@ -12,6 +12,7 @@ import type pg from "pg";
 
 import type { PostgresOptions } from "../interfaces.ts";
 import { Backend } from "./backend.ts";
+import { DatabaseClock } from "./clock.ts";
 import { CHANGED, Snapshot } from "./snapshot.ts";
 import { settingFlag } from "./wire.ts";
 
@@ -32,6 +33,8 @@ const SETTINGS = `
 export class Database {
   /** Our own connection to the copy. It watches the backends' locks, and runs the test's queries. */
   monitor!: pg.Client;
+  /** The virtual clock, unless the database keeps the real time. */
+  clock: DatabaseClock | undefined;
   readonly driver: typeof pg;
   private readonly server: URL;
   private readonly admin: pg.Client;
@@ -57,16 +60,18 @@ export class Database {
   }
 
   static async create(options: PostgresOptions): Promise<Database> {
-    const { url, setup = "" } = Object(options) as PostgresOptions;
+    const { url, setup = "", clock = "real" } = Object(options) as PostgresOptions;
     if (typeof url !== "string" || !isPostgresUrl(url))
       throw new TypeError('the postgres option needs a url, as in { url: "postgres://postgres@localhost/postgres" }');
-    checkOptionNames(options, { url: true, setup: true });
+    checkOptionNames(options, { url: true, setup: true, clock: true });
+    if (!["real", "virtual"].includes(clock)) throw new TypeError('postgres.clock must be "real" or "virtual"');
     if (typeof setup !== "string" && typeof setup !== "function")
       throw new TypeError("postgres.setup must be SQL or a function");
     const server = serversAt(url)[0]!;
     const database = new Database(await loadDriver(), server.url!);
     try {
       await database.createTemplate(server.endpoint);
+      if (clock === "virtual") database.clock = await database.inTemplate((client) => DatabaseClock.install(client));
       await database.fillTemplate(setup);
       return database;
     } catch (error) {
@@ -80,6 +85,7 @@ export class Database {
     if (!this.created.has(this.name)) return this.copyTemplate();
     const sql = (await this.endSessions()) ? this.snapshot?.restoreSql(this.changed) : undefined;
     await (sql === undefined ? this.copyTemplate() : this.monitor.query(sql));
+    await this.clock?.reset(this.monitor);
     this.changed.clear();
   }
 
@@ -136,13 +142,22 @@ export class Database {
 
   private async fillTemplate(setup: NonNullable<PostgresOptions["setup"]>): Promise<void> {
     if (typeof setup === "function") await setup(this.urlOf(this.template).href);
+    await this.inTemplate(async (client) => {
+      if (typeof setup === "string") await client.query(`${setup}\n; COMMIT; RESET ROLE; RESET ALL`);
+      this.snapshot = await Snapshot.take(client);
+      const { rows } = await client.query<{ setting: string }>(SETTINGS);
+      this.settings = rows.map(({ setting }) => settingFlag(setting)).join(" ");
+    });
+  }
+
+  private async inTemplate<Result>(task: (client: pg.Client) => Promise<Result>): Promise<Result> {
     const client = this.clientOf(this.template);
     await client.connect();
-    if (typeof setup === "string") await client.query(`${setup}\n; COMMIT; RESET ROLE; RESET ALL`);
-    this.snapshot = await Snapshot.take(client);
-    const { rows } = await client.query<{ setting: string }>(SETTINGS);
-    this.settings = rows.map(({ setting }) => settingFlag(setting)).join(" ");
-    await client.end();
+    try {
+      return await task(client);
+    } finally {
+      await client.end();
+    }
   }
 
   private async copyTemplate(): Promise<void> {
@@ -157,7 +172,11 @@ export class Database {
       throw new TypeError(text, { cause });
     });
     this.created.add(name);
-    this.monitor = this.clientOf(name).on("notice", ({ code = "", message = "" }) => this.takesNotice(code, message));
+    // If the monitor's transactions were serializable, the clock's ticks would conflict with the hosts' transactions.
+    this.monitor = this.clientOf(name, settingFlag("default_transaction_isolation=read committed")).on(
+      "notice",
+      ({ code = "", message = "" }) => this.takesNotice(code, message),
+    );
     await this.monitor.connect();
   }
 

@@ -1,0 +1,113 @@
+/**
+ * Lets a database follow virtual time. Each database has its own catalog, so we can rename the built-in `now()` and its
+ * relatives in ours, and create functions with their names, without touching any other database or the application's SQL.
+ *
+ * The server still knows the real time at which each transaction and statement began, so our functions only translate.
+ * Whenever virtual time has moved, we record a _tick_ before the server gets more work: the real time, and the virtual
+ * time that holds from then on. `now()` is the virtual time of the last tick before its transaction really began. So we
+ * need not know where transactions begin, and a session has no state of ours that a `ROLLBACK` or `RESET` could undo.
+ *
+ * The ticks are rows of a table. The latest one is also kept in two sequences, because a statement that has waited for
+ * a lock, or whose transaction has an old snapshot, cannot see new rows, whereas sequences ignore transactions.
+ */
+
+import { QuorateError } from "@quorate/calls";
+import type pg from "pg";
+
+import { ORIGIN_MS } from "../host-clock.ts";
+
+/** Only the current run needs its ticks, but emptying their table is too slow to do before each short run. */
+const MOST_TICKS = 10_000;
+
+/** Our objects are in `pg_catalog`, so that migration tools and `snapshot.ts` do not take them for the application's. */
+const STORAGE = `
+  SET LOCAL allow_system_table_mods = on;
+  SET LOCAL search_path = pg_catalog;
+  CREATE UNLOGGED TABLE quorate_ticks (real_us bigint PRIMARY KEY, virtual_ms bigint) WITH (autovacuum_enabled = off);
+  CREATE SEQUENCE quorate_real_us MINVALUE 0;
+  CREATE SEQUENCE quorate_virtual_ms;
+  SELECT setval('quorate_real_us', 0), setval('quorate_virtual_ms', ${ORIGIN_MS});
+  GRANT SELECT ON quorate_ticks, quorate_real_us, quorate_virtual_ms TO PUBLIC`;
+
+const TICK = `
+  INSERT INTO pg_catalog.quorate_ticks VALUES (
+    setval('quorate_real_us', (extract(epoch FROM quorate_real_clock_timestamp()) * 1000000)::bigint),
+    setval('quorate_virtual_ms', $1))`;
+
+/** Replaces a built-in function by one that translates its result. Ours keep the volatility, on which query plans depend. */
+const translated = (name: string, volatility: string): string => `
+  ALTER FUNCTION ${name} RENAME TO quorate_real_${name};
+  CREATE FUNCTION ${name}() RETURNS timestamptz ${volatility} PARALLEL SAFE LANGUAGE plpgsql AS $$
+  DECLARE us bigint := extract(epoch FROM quorate_real_${name}()) * 1000000;
+  BEGIN
+    IF us >= pg_sequence_last_value('quorate_real_us') THEN
+      RETURN to_timestamp(pg_sequence_last_value('quorate_virtual_ms') / 1000.0);
+    END IF;
+    RETURN to_timestamp(virtual_ms / 1000.0) FROM quorate_ticks WHERE real_us <= us ORDER BY real_us DESC LIMIT 1;
+  END $$`;
+
+const FUNCTIONS = `
+  ${translated("now", "STABLE")};
+  ${translated("transaction_timestamp", "STABLE")};
+  ${translated("statement_timestamp", "STABLE")};
+  ${translated("clock_timestamp", "VOLATILE")};
+  ALTER FUNCTION timeofday RENAME TO quorate_real_timeofday;
+  CREATE FUNCTION timeofday() RETURNS text RETURN to_char(clock_timestamp(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ');
+  CREATE OR REPLACE FUNCTION age(timestamptz) RETURNS interval STABLE RETURN age(now()::date::timestamptz, $1);
+  CREATE OR REPLACE FUNCTION age(timestamp) RETURNS interval STABLE RETURN age(now()::date::timestamp, $1)`;
+
+/**
+ * `CURRENT_TIMESTAMP` and its like are keywords, which the server evaluates without a look at the catalog. But Prisma and
+ * Knex make them the defaults of columns, so after each change to the schema we replace them there. We work on the server's
+ * own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A precision, as in
+ * `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from firing the trigger again.
+ */
+const DEFAULTS = `
+  CREATE FUNCTION quorate_replace_defaults() RETURNS event_trigger LANGUAGE plpgsql
+  SECURITY DEFINER SET search_path = pg_catalog SET session_replication_role = replica AS $$
+  DECLARE command text;
+  BEGIN
+    FOR command IN
+      SELECT format('ALTER TABLE ONLY %s ALTER %I SET DEFAULT %s', adrelid::regclass, attname,
+        string_agg(coalesce('now()::' || type, token[1]), '' ORDER BY position))
+      FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum),
+        regexp_matches(pg_get_expr(adbin, adrelid), $re$'[^']*'|"[^"]*"|[[:alnum:]_]+|.$re$, 'g')
+          WITH ORDINALITY AS tokens (token, position)
+        LEFT JOIN (VALUES ('CURRENT_TIMESTAMP', 'timestamptz'), ('LOCALTIMESTAMP', 'timestamp'), ('CURRENT_DATE', 'date'),
+          ('CURRENT_TIME', 'timetz'), ('LOCALTIME', 'time')) AS keywords (keyword, type) ON keyword = token[1]
+      WHERE adbin::text LIKE '%SQLVALUEFUNCTION%' GROUP BY adrelid, attname HAVING count(type) > 0
+    LOOP EXECUTE command; END LOOP;
+  END $$;
+  CREATE EVENT TRIGGER quorate_replace_defaults ON ddl_command_end EXECUTE FUNCTION quorate_replace_defaults()`;
+
+export class DatabaseClock {
+  /** The virtual time of this run's latest tick. */
+  private lastMs: number | undefined;
+  private ticks = 0;
+
+  /** Prepares an empty database. This must come before `setup`, because defaults and views refer to functions by their OIDs. */
+  static async install(client: pg.Client): Promise<DatabaseClock> {
+    if ((await client.query("SELECT WHERE current_setting('is_superuser')::bool")).rowCount === 0) {
+      const text = `postgres.clock "virtual" needs a role with SUPERUSER, because it replaces now() in the simulation's own database. The role "${client.user}" lacks that right.`;
+      throw new QuorateError("refused", text, "never");
+    }
+    await client.query([STORAGE, FUNCTIONS, DEFAULTS].join(";"));
+    return new DatabaseClock();
+  }
+
+  /** Sets the clock to `nowMs` after the start of the run. No statement may be running, unless it waits for a lock. */
+  async set(monitor: pg.Client, nowMs: number): Promise<void> {
+    if (nowMs === this.lastMs) return;
+    this.lastMs = nowMs;
+    this.ticks++;
+    await monitor.query({ name: "tick", text: TICK, values: [ORIGIN_MS + nowMs] });
+  }
+
+  /** Forgets the last run, whose sessions must have ended. */
+  async reset(monitor: pg.Client): Promise<void> {
+    this.lastMs = undefined;
+    if (this.ticks < MOST_TICKS) return;
+    this.ticks = 0;
+    await monitor.query("TRUNCATE pg_catalog.quorate_ticks");
+  }
+}

@@ -1,0 +1,164 @@
+/** Tests the virtual clock of the real PostgreSQL behind the host `postgres`. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import pg from "pg";
+import { simulate } from "quorate/testing";
+
+const url = process.env.DATABASE_URL;
+const ORIGIN = new Date("2030-01-01T00:00:00Z");
+const CLOCKS = "SELECT now(), transaction_timestamp(), statement_timestamp(), clock_timestamp()";
+const run = (body, setup, options) =>
+  simulate({ seeds: 2, faults: [], postgres: { url, setup, clock: "virtual" }, ...options }, body);
+
+async function connect(options) {
+  const client = new pg.Client({ host: "postgres", ...options }).on("error", () => {});
+  await client.connect();
+  return client;
+}
+
+/** Runs SQL on the real server. */
+async function real(sql, connectionString = url) {
+  const client = await connect({ connectionString });
+  return (await client.query(sql).finally(() => client.end())).rows;
+}
+
+/** Returns the times in the last statement's first row, as whole minutes since the start of the run. */
+async function minutes(client, sql = CLOCKS) {
+  const [row] = [await client.query(sql)].flat().at(-1).rows;
+  return Object.values(row).map((date) => Math.floor((date - ORIGIN) / 60_000));
+}
+
+test("the database's time is the test's, to the millisecond", () =>
+  run(async ({ postgres }) => {
+    for (const ms of [0, 1, 999, 123_457]) {
+      if (ms > 0) await sleep(ms);
+      const [row] = await postgres.query(`${CLOCKS}, timeofday()::timestamptz, now() = $1 AS exact`, [new Date()]);
+      assert.deepEqual(Object.values(row), [...Array(5).fill(new Date()), true]);
+    }
+  }));
+
+for (const level of ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE READ ONLY"]) {
+  test(`now() is the start of a transaction that is ${level}, while the other clocks go on`, () =>
+    run(async () => {
+      const client = await connect({ options: "-c role=pg_monitor" });
+      await sleep(60_000);
+      await sleep(60_000, await client.query(`BEGIN ISOLATION LEVEL ${level}`));
+      assert.deepEqual(await minutes(client), [1, 1, 2, 2]);
+      await sleep(60_000, await client.query("SAVEPOINT a"));
+      assert.deepEqual(await minutes(client, `ROLLBACK TO a; RESET ALL; ${CLOCKS}`), [1, 1, 3, 3]);
+      await sleep(60_000, await assert.rejects(client.query("SELECT 1 / 0")));
+      assert.deepEqual(await minutes(client, `ROLLBACK; SET search_path = ''; ${CLOCKS}`), [4, 4, 4, 4]);
+    }));
+}
+
+test("only clock_timestamp() moves while a statement waits for a lock", () =>
+  run(async () => {
+    const [holder, waiter] = [await connect(), await connect()];
+    await sleep(60_000, await holder.query("SELECT pg_advisory_lock(1)"));
+    setTimeout(() => holder.end(), 60_000);
+    assert.deepEqual(await minutes(waiter, `${CLOCKS} FROM pg_advisory_lock(1)`), [1, 1, 1, 2]);
+  }));
+
+test("now() works in views, functions and parallel plans, and age() counts from the virtual date", () =>
+  run(
+    async ({ postgres }) => {
+      await sleep(2 * 86_400_000);
+      const [row] = await postgres.query(`
+        SELECT set_config(name, 'on', true) FROM pg_settings WHERE name IN ('force_parallel_mode', 'debug_parallel_query');
+        SELECT (TABLE present) AS view, in_sql(), in_plpgsql(), pg_catalog.now()`);
+      assert.deepEqual(Object.values(row), Array(4).fill(new Date()));
+      const ages =
+        "SET TIME ZONE UTC; SELECT age(timestamp '2030-01-01') || ', ' || age(timestamptz '2029-01-03') AS text";
+      assert.deepEqual(await postgres.query(ages), [{ text: "2 days, 1 year" }]);
+    },
+    `CREATE VIEW present AS SELECT now();
+     CREATE FUNCTION in_sql() RETURNS timestamptz PARALLEL SAFE RETURN now();
+     CREATE FUNCTION in_plpgsql() RETURNS timestamptz PARALLEL SAFE LANGUAGE plpgsql AS 'BEGIN RETURN now(); END'`,
+    { timeLimitMs: 3 * 86_400_000 },
+  ));
+
+const stamps = (
+  table,
+) => `CREATE TABLE ${table} (a timestamptz DEFAULT now(), "B b" timestamptz DEFAULT CURRENT_TIMESTAMP,
+  c timestamp DEFAULT current_timestamp(0) + '1 day', d timestamp DEFAULT LOCALTIMESTAMP, e date DEFAULT CURRENT_DATE,
+  f timetz DEFAULT CURRENT_TIME(1), g time DEFAULT LOCALTIME, h text DEFAULT 'it''s CURRENT_DATE: ' || CURRENT_DATE,
+  i text DEFAULT nullif(CURRENT_USER, CURRENT_USER))`;
+
+test("defaults follow the clock, also with CURRENT_TIMESTAMP, and in tables that a host creates", () =>
+  run(
+    async ({ postgres }) => {
+      const expected = (seconds, rounded, tenths) =>
+        `("2030-01-01 00:00:${seconds}+00","2030-01-01 00:00:${seconds}+00","2030-01-02 00:00:${rounded}","2030-01-01 00:00:${seconds}",2030-01-01,00:00:${tenths}+00,00:00:${seconds},"it's CURRENT_DATE: 2030-01-01",)`;
+      await (await connect({ options: "-c role=pg_monitor" })).query(stamps("owned.late"));
+      await sleep(5678 - (Date.now() - ORIGIN));
+      const rows = await postgres.query(`SET TIME ZONE UTC;
+        INSERT INTO early DEFAULT VALUES; INSERT INTO owned.late DEFAULT VALUES;
+        SELECT early::text AS row FROM early UNION ALL SELECT late::text FROM owned.late`);
+      const later = expected("05.678", "06", "05.7");
+      assert.deepEqual(
+        rows.map(({ row }) => row),
+        [expected("00", "00", "00"), later, later],
+      );
+    },
+    `SET TIME ZONE UTC; CREATE SCHEMA owned AUTHORIZATION pg_monitor; ${stamps("early")}; INSERT INTO early DEFAULT VALUES`,
+  ));
+
+test("the clock ticks outside of serializable transactions, with which it would conflict", () =>
+  run(async ({ postgres }) => {
+    const client = await connect();
+    await client.query("BEGIN");
+    await client.query("SELECT now()");
+    const rows = await postgres.query("SHOW transaction_isolation");
+    assert.deepEqual(rows, [{ transaction_isolation: "read committed" }]);
+    assert.equal((await client.query("SHOW transaction_isolation")).rows[0].transaction_isolation, "serializable");
+  }, "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation = serializable', current_database()); END $$"));
+
+test("each replay of a seed reads the same times, whatever the hosts' clocks do", async () => {
+  const histories = [];
+  const body = async ({ seed, hosts }) => {
+    const history = [];
+    await hosts(2, async () => {
+      const client = await connect();
+      for (const sql of ["BEGIN", CLOCKS, "COMMIT", CLOCKS]) history.push((await client.query(sql)).rows);
+    });
+    assert.deepEqual(history, (histories[seed] ??= history));
+  };
+  for (let pass = 0; pass < 2; pass++) await run(body, "", { seeds: 20, faults: ["crash", "pause", "clock"] });
+});
+
+test("a run that ends at its first millisecond, or after very many, leaves the clock right for the next", () =>
+  run(
+    async ({ seed, postgres }) => {
+      const [{ now, count }] = await postgres.query("SELECT now(), count(*)::int FROM quorate_ticks");
+      assert.deepEqual([now, count < 100], [ORIGIN, true]);
+      if (seed === 3) for (let i = 0; i < 10_000; i++) await sleep(1, await postgres.query(""));
+    },
+    "",
+    { seeds: 4 },
+  ));
+
+test("what the guide lists keeps the real time, and so does every other database", async () => {
+  const isReal = (date) => Math.abs(date - Date.now()) < 3_600_000;
+  let [inside, outside] = [];
+  const setup = async () => ([outside] = await real("SELECT now(), clock_timestamp()"));
+  await run(async ({ postgres }) => {
+    [inside] = await postgres.query("SELECT CURRENT_TIMESTAMP, 'now'::timestamptz");
+  }, setup);
+  assert.deepEqual([...Object.values(inside), ...Object.values(outside)].map(isReal), [true, true, true, true]);
+});
+
+test("a missing right or a wrong value gets a clear error", async (t) => {
+  await real("CREATE ROLE timeless LOGIN PASSWORD 'secret' CREATEDB");
+  // This fails if the role still owns a database.
+  t.after(() => real("DROP ROLE timeless"));
+  const login = Object.assign(new URL(url), { username: "timeless", password: "secret" });
+  const start = (postgres) => simulate({ postgres }, () => {});
+  await assert.rejects(start({ url: login.href, clock: "virtual" }), {
+    code: "refused",
+    message: /SUPERUSER.*timeless/,
+  });
+  await assert.rejects(start({ url, clock: true }), /must be "real" or "virtual"/);
+});
