@@ -106,15 +106,27 @@ test("defaults follow the clock, also with CURRENT_TIMESTAMP, and in tables that
     `SET TIME ZONE UTC; CREATE SCHEMA owned AUTHORIZATION pg_monitor; ${stamps("early")}; INSERT INTO early DEFAULT VALUES`,
   ));
 
-test("the clock ticks outside of serializable transactions, with which it would conflict", () =>
-  run(async ({ postgres }) => {
-    const client = await connect();
-    await client.query("BEGIN");
-    await client.query("SELECT now()");
-    const rows = await postgres.query("SHOW transaction_isolation");
-    assert.deepEqual(rows, [{ transaction_isolation: "read committed" }]);
-    assert.equal((await client.query("SHOW transaction_isolation")).rows[0].transaction_isolation, "serializable");
-  }, "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation = serializable', current_database()); END $$"));
+test("the clock causes no serialization failure in a database whose transactions are all serializable", () =>
+  run(
+    async () => {
+      const [reader, writer] = [await connect(), await connect()];
+      await reader.query("BEGIN; TABLE events");
+      for (const sql of ["BEGIN", "SELECT now()", "INSERT INTO events VALUES (now())", "COMMIT"])
+        await writer.query(sql);
+      await reader.query("INSERT INTO others VALUES (1); COMMIT");
+    },
+    `CREATE TABLE events (at timestamptz); CREATE TABLE others (n int);
+     DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation = serializable', current_database()); END $$`,
+  ));
+
+test("a clock that cannot be set fails the run", () =>
+  assert.rejects(
+    run(async ({ postgres }) => {
+      await sleep(1, await postgres.query("DROP TABLE quorate_ticks"));
+      await (await connect()).query("SELECT 1");
+    }),
+    /cannot set the database's clock/,
+  ));
 
 test("each replay of a seed reads the same times, whatever the hosts' clocks do", async () => {
   const histories = [];

@@ -15,6 +15,8 @@ import { QuorateError } from "@quorate/calls";
 import type pg from "pg";
 
 import { ORIGIN_MS } from "../host-clock.ts";
+import type { Backend } from "./backend.ts";
+import { fieldOf } from "./wire.ts";
 
 /** Only the current run needs its ticks, but emptying their table is too slow to do before each short run. */
 const MOST_TICKS = 10_000;
@@ -29,8 +31,10 @@ const STORAGE = `
   SELECT setval('quorate_real_us', 0), setval('quorate_virtual_ms', ${ORIGIN_MS});
   GRANT SELECT ON quorate_ticks, quorate_real_us, quorate_virtual_ms TO PUBLIC`;
 
-const TICK = `
-  INSERT INTO pg_catalog.quorate_ticks VALUES (
+/** If our transactions were serializable, which a database's settings can ask for, they would conflict with the hosts'. */
+const PREPARE_TICK = `
+  SET default_transaction_isolation = 'read committed';
+  PREPARE tick (bigint) AS INSERT INTO pg_catalog.quorate_ticks VALUES (
     setval('quorate_real_us', (extract(epoch FROM quorate_real_clock_timestamp()) * 1000000)::bigint),
     setval('quorate_virtual_ms', $1))`;
 
@@ -84,6 +88,7 @@ export class DatabaseClock {
   /** The virtual time of this run's latest tick. */
   private lastMs: number | undefined;
   private ticks = 0;
+  private backend!: Backend;
 
   /** Prepares an empty database. This must come before `setup`, because defaults and views refer to functions by their OIDs. */
   static async install(client: pg.Client): Promise<DatabaseClock> {
@@ -95,19 +100,31 @@ export class DatabaseClock {
     return new DatabaseClock();
   }
 
-  /** Sets the clock to `nowMs` after the start of the run. No statement may be running, unless it waits for a lock. */
-  async set(monitor: pg.Client, nowMs: number): Promise<void> {
-    if (nowMs === this.lastMs) return;
-    this.lastMs = nowMs;
-    this.ticks++;
-    await monitor.query({ name: "tick", text: TICK, values: [ORIGIN_MS + nowMs] });
+  /** Begins a run, with a backend that is the clock's own until the run ends. The last run's sessions must have ended. */
+  async start(backend: Backend): Promise<void> {
+    [this.backend, this.lastMs] = [backend, undefined];
+    if (this.ticks >= MOST_TICKS) {
+      this.ticks = 0;
+      await this.ask("TRUNCATE pg_catalog.quorate_ticks");
+    }
+    await this.ask(PREPARE_TICK);
   }
 
-  /** Forgets the last run, whose sessions must have ended. */
-  async reset(monitor: pg.Client): Promise<void> {
-    this.lastMs = undefined;
-    if (this.ticks < MOST_TICKS) return;
-    this.ticks = 0;
-    await monitor.query("TRUNCATE pg_catalog.quorate_ticks");
+  /** Sets the clock to `nowMs` after the start of the run. No statement may be running, unless it waits for a lock. */
+  set(nowMs: number): Promise<void> | undefined {
+    if (nowMs === this.lastMs) return undefined;
+    this.lastMs = nowMs;
+    this.ticks++;
+    return this.ask(`EXECUTE tick(${ORIGIN_MS + nowMs})`);
+  }
+
+  private async ask(sql: string): Promise<void> {
+    const { backend } = this;
+    await backend.ask(sql);
+    const [error] = backend.output;
+    if (error !== undefined || backend.isClosed)
+      throw new Error(
+        `simulate cannot set the database's clock: ${error ? fieldOf(error, "M") : "its connection has ended"}`,
+      );
   }
 }

@@ -82,11 +82,11 @@ export class Database {
 
   /** Ends the sessions of the last run, and brings back the data that `setup` has left. */
   async reset(): Promise<void> {
-    if (!this.created.has(this.name)) return this.copyTemplate();
-    const sql = (await this.endSessions()) ? this.snapshot?.restoreSql(this.changed) : undefined;
+    const canRestore = this.created.has(this.name) && (await this.endSessions());
+    const sql = canRestore ? this.snapshot?.restoreSql(this.changed) : undefined;
     await (sql === undefined ? this.copyTemplate() : this.monitor.query(sql));
-    await this.clock?.reset(this.monitor);
     this.changed.clear();
+    await this.clock?.start(await this.acquire("-c application_name=quorate_clock"));
   }
 
   /** Returns a backend with a fresh session. `options` holds its settings, in the form of libpq's parameter of that name. */
@@ -172,11 +172,7 @@ export class Database {
       throw new TypeError(text, { cause });
     });
     this.created.add(name);
-    // If the monitor's transactions were serializable, the clock's ticks would conflict with the hosts' transactions.
-    this.monitor = this.clientOf(name, settingFlag("default_transaction_isolation=read committed")).on(
-      "notice",
-      ({ code = "", message = "" }) => this.takesNotice(code, message),
-    );
+    this.monitor = this.clientOf(name).on("notice", ({ code = "", message = "" }) => this.takesNotice(code, message));
     await this.monitor.connect();
   }
 

@@ -127,11 +127,11 @@ class PostgresHost {
 
   /** Stops virtual time until some real work, and all that it causes in the server, has ended. */
   private inLockStep(work: () => unknown): void {
-    const { clock, monitor } = this.database;
+    const { clock } = this.database;
     const { now } = this.world;
     outside(() => {
       this.lastWork = this.lastWork
-        .then(() => clock?.set(monitor, now))
+        .then(() => clock?.set(now))
         .then(work)
         .then(() => this.settle())
         .catch((error: unknown) => this.process.fail(error));
