@@ -14,7 +14,7 @@ import { signerOf } from "./consensus/identity.ts";
 import { PACKET } from "./consensus/overlay.ts";
 import { addresses, keys, rules, transfer } from "./execution-client.fixture.ts";
 import { ANSWER, HELLO, prove } from "./peers/handshake.ts";
-import { upgradeStore } from "./storage/format.ts";
+import { checkVersion } from "./storage/format.ts";
 import { MemoryStore } from "./storage/memory-store.ts";
 import type { Store } from "./storage/store.ts";
 import { keyOf, SteppedNode } from "./sync/stepped-node.fixture.ts";
@@ -35,7 +35,7 @@ async function entriesOf(store: Store): Promise<Record<string, string>> {
 /** Makes a chain with a log, a transfer and an empty block. Its times and signatures are the same in every run. */
 async function chainBy(t: TestContext, kind: "bft" | "proof-of-stake" | "proof-of-authority"): Promise<Store> {
   const store = new MemoryStore();
-  await upgradeStore(store, rules);
+  await checkVersion(store);
   const node = await SteppedNode.start({ kind, store });
   atEnd(t, () => node.close());
   // This contract's constructor emits a log with the topics 1 and 2.
@@ -51,20 +51,6 @@ for (const kind of ["bft", "proof-of-stake", "proof-of-authority"] as const) {
     assert.deepEqual(entries, await storedJson(`blocks-and-indexes-by-${kind}`, () => entries));
   });
 }
-
-test("a store of version 1 gets its index of logs, and one of a later version is refused", async (t) => {
-  const store = await chainBy(t, "bft");
-  const entries = await entriesOf(store);
-  for (const [key, value] of Object.entries(entries)) {
-    if (/^(l|mversion)/.test(key)) await store.write([[key, undefined]]);
-    // In version 1, the height of the last block with logs followed each hash.
-    if (key.startsWith("n")) await store.write([[key, Buffer.from(`${value}31`, "hex")]]);
-  }
-  await upgradeStore(store, rules);
-  assert.deepEqual(await entriesOf(store), entries);
-  await store.write([["mversion", Buffer.from("3")]]);
-  await assert.rejects(upgradeStore(store, rules), /has version 3, .* use a later release/);
-});
 
 test("a node proves its key as in the sample", async () => {
   // The cast is safe because a proof uses nothing else of its socket.

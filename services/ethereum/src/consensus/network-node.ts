@@ -26,7 +26,6 @@ import type { OwnBackup } from "@quorate/service";
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
-import { Rules } from "../execution/rules.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf, isByzantine } from "../genesis/chain-plan.ts";
 import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
@@ -35,7 +34,7 @@ import type { TrustedBlock } from "../settings.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
-import { upgradeStore } from "../storage/format.ts";
+import { checkVersion } from "../storage/format.ts";
 import { LevelStore } from "../storage/level-store.ts";
 import { backupPieces, type Founding, restartFault } from "../sync/backup.ts";
 import { NodeSync } from "../sync/node-sync.ts";
@@ -592,7 +591,7 @@ async function openExecution(
 ): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
-    await upgradeStore(store, new Rules(chain));
+    await checkVersion(store);
     await checkOrigin(store, genesis);
     const client = await ExecutionClient.open(store, chain);
     await schedule.adopt(store, client.chain.head);

@@ -16,9 +16,6 @@ const CACHE_BYTES = budgetBytes(32 << 20);
  */
 const BLOCK_BYTES = 8192;
 const TRANSACTION_BYTES = 2500;
-/** The length of a hash as text: `0x` and 64 hex digits. */
-const HASH_LENGTH = 66;
-const BLOCKS_AT_ONCE = 100;
 const NOTHING = new Uint8Array(0);
 /**
  * The name of a stored pointer to a block. The consensus protocol sets `head`, `safe` and `finalized`. `oldestState`
@@ -93,21 +90,6 @@ export class BlockStore {
   replacing(removed: readonly ExecutedBlock[], added: readonly ExecutedBlock[]): readonly Change[] {
     // The deletions come first, because the last change of a key counts, and both branches may have the same key.
     return [...removed.flatMap(indexEntries).map(([key]): Change => [key, undefined]), ...added.flatMap(indexEntries)];
-  }
-
-  /** Builds the index of logs in a store of version 1. There, each height's hash was followed by a pointer, which is dropped. */
-  async indexLogs(): Promise<void> {
-    for (let first = 0; ; first += BLOCKS_AT_ONCE) {
-      const changes: Change[] = [];
-      for (let number = first; number < first + BLOCKS_AT_ONCE; number++) {
-        const hash = (await this.hashAt(number))?.slice(0, HASH_LENGTH) as Hex | undefined;
-        if (hash === undefined) return this.store.write(changes);
-        const block = await this.get(hash);
-        changes.push([numberKey(number), bytesOf(hash)]);
-        for (const key of block === undefined ? [] : logKeys(block)) changes.push([key, NOTHING]);
-      }
-      await this.store.write(changes);
-    }
   }
 }
 

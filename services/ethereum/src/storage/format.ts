@@ -5,26 +5,25 @@
 
 import { HostError } from "@quorate/host";
 
-import type { Rules } from "../execution/rules.ts";
-import { BlockStore } from "./block-store.ts";
 import type { Store } from "./store.ts";
 
 const KEY = "mversion";
-/** Version 1 had no index of logs, and did not record its version. */
+/** Version 1 was never released. It had no index of logs, and did not record its version. */
 const VERSION = "2";
 
 /**
- * Brings a new or an older store to this release's version. If that is interrupted, the next start repeats it.
- * @throws HostError if a later release has written the store.
+ * Checks that this release can read a store, and records the version in a new one.
+ * @throws HostError if the store has another version.
  */
-export async function upgradeStore(store: Store, rules: Rules): Promise<void> {
-  const stored = await store.get(KEY);
-  if (stored === undefined) {
-    await new BlockStore(store, rules).indexLogs();
-    return store.write([[KEY, Buffer.from(VERSION)]]);
-  }
-  const version = Buffer.from(stored).toString();
+export async function checkVersion(store: Store): Promise<void> {
+  const keys = await store.keys({ gte: "", lt: "~", limit: 1 });
+  if (keys.length === 0) return store.write([[KEY, Buffer.from(VERSION)]]);
+  const version = Buffer.from((await store.get(KEY)) ?? Buffer.from("1")).toString();
   if (version === VERSION) return;
-  const reason = `the Ethereum chain's data has version ${version}, but this release reads only up to version ${VERSION}: use a later release of Quorate`;
+  const remedy =
+    version === "1"
+      ? "start with an empty data directory, and the node gets the chain from its peers"
+      : "use a later release of Quorate";
+  const reason = `the Ethereum chain's data has version ${version}, but this release reads only version ${VERSION}: ${remedy}`;
   throw new HostError({ code: "configuration", reason });
 }
