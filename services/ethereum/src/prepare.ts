@@ -181,7 +181,7 @@ function foundingOf(settings: EthereumSettings): Founding {
     return value === "true" ? flag : `${flag} ${value}`;
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
-  return { flags: flags.join(" "), genesisFile, isConsortium: isByzantine(chainPlanOf(settings).kind) };
+  return { flags: flags.join(" "), genesisFile, isByzantine: isByzantine(chainPlanOf(settings).kind) };
 }
 
 function trustedOf({ trustedBlock }: EthereumSettings): TrustedBlock | undefined {

@@ -48,7 +48,7 @@ test("a follower that no peer accepts has no state, and so answers nothing", asy
   });
   assert.deepEqual([response.status, await response.text()], [503, `${follower.chain.fault}\n`]);
   assert.equal(
-    await follower.chain.openBackup({ flags: "", genesisFile: "", isConsortium: true }, true),
+    await follower.chain.openBackup({ flags: "", genesisFile: "", isByzantine: true }, true),
     follower.chain.fault,
   );
   assert.equal(follower.chain.inspection, undefined);

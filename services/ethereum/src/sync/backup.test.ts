@@ -22,7 +22,7 @@ test("a backup leaves out the record that allows a validator's key to sign", asy
   const value = Uint8Array.of(1);
   const batches = [["mkept", `${GUARD_PREFIX}validator`].map((key) => ({ key, value }))];
   const entries = { next: () => Promise.resolve(batches.pop() ?? []), close: () => Promise.resolve() };
-  const founding = { flags: "", genesisFile: "", isConsortium: true };
+  const founding = { flags: "", genesisFile: "", isByzantine: true };
   let saved = "";
   for await (const piece of backupPieces(founding, entries, ["mcheckpoint", value])) {
     saved += Buffer.from(piece).toString();
@@ -36,7 +36,7 @@ test("two restores of one backup name different restarts", async (t) => {
   const { genesis, engine } = createEngine({ kind: "bft", validators: ["a"], signer: undefined, first });
   const checkpoint = checkpointing({ block: genesis, state: engine.tree.head.state, updates: [] });
   const entries = { next: () => Promise.resolve([]), close: () => Promise.resolve() };
-  const founding = { flags: "", genesisFile: "", isConsortium: true };
+  const founding = { flags: "", genesisFile: "", isByzantine: true };
   const restoredName = async () => {
     const advice = await restore(temporaryDirectory(t), backupPieces(founding, entries, checkpoint));
     return /"block": 1, "restart": "(\w+)"/.exec(advice)?.[1];

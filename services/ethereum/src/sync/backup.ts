@@ -27,7 +27,7 @@ export interface Founding {
   /** The contents of the genesis file, or "" if the chain has none. */
   readonly genesisFile: string;
   /** Whether the chain's consensus is Byzantine, so that a restored validator needs a declared restart before it signs. */
-  readonly isConsortium: boolean;
+  readonly isByzantine: boolean;
 }
 
 interface Entry {
@@ -35,7 +35,7 @@ interface Entry {
   readonly value: Uint8Array;
 }
 
-const FOUNDING = struct<Founding>({ flags: text, genesisFile: text, isConsortium: bool });
+const FOUNDING = struct<Founding>({ flags: text, genesisFile: text, isByzantine: bool });
 const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
 /**
  * The first byte of a piece, which says whether more pieces of the section follow. Both values are even, because the
@@ -98,17 +98,17 @@ export async function restore(
       else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
     }
     height = (await storedCheckpoint(store))!.block.height;
-    if (founding?.isConsortium === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
+    if (founding?.isByzantine === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
   } finally {
     await store.close();
   }
-  const { flags, genesisFile, isConsortium } = founding!;
+  const { flags, genesisFile, isByzantine } = founding!;
   const advice = [`The Ethereum chain continues with the same validator keys, and needs ${flags}.`];
   if (genesisFile !== "") {
     writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
     advice.push("A copy of the genesis file is in the data directory, as ethereum/genesis.json.");
   }
-  if (isConsortium) {
+  if (isByzantine) {
     advice.push(
       "Go on only if your own organisation took this backup, because its blocks and balances are not verified.",
       `If no node has the chain any more, ${restartAdvice(height, name)}.`,

@@ -230,7 +230,7 @@ test("a restored node has the whole chain of the backup, and continues it", asyn
   const { node: source, contract } = await found(t, { kind, store });
   const large = new Uint8Array(3 << 20).fill(7);
   await store.write([["xlarge", large]]);
-  const founding = { flags: "--chain proof-of-authority", genesisFile: "{}", isConsortium: false };
+  const founding = { flags: "--chain proof-of-authority", genesisFile: "{}", isByzantine: false };
   const pieces = backupPieces(founding, store.entries(), checkpointing(source.engine.tree.head));
   await source.mine();
   assert.match(await restore(after, pieces), /needs --chain proof-of-authority.*genesis\.json/);
