@@ -190,7 +190,7 @@ test("the lag is the age of the block that is being executed, and ends when no f
     lags.push(lagS());
   }
   await validate(genesis.timestamp + 150);
-  // An older block of another branch does not set the node back.
+  // That may have been this node's own block on an old head, so it must not hide the age of the blocks that follow.
   await validate(genesis.timestamp);
-  assert.deepEqual(lags, [0, 125, 125, 0, 1, 21]);
+  assert.deepEqual(lags, [0, 125, 125, 0, 1, 171]);
 });

@@ -76,7 +76,10 @@ export class ConsensusLink {
    * pile up, because a slow disk can delay the consensus engine's reports of new heads.
    */
   private later: readonly Change[] = [];
-  /** The latest timestamp among the blocks that the engine has asked to validate, in Unix seconds. */
+  /**
+   * The timestamp of the last block that the engine has asked to validate, in Unix seconds. An earlier block may have had a
+   * later one, because a validator that returns after a pause can sign a new block on its old head before it catches up.
+   */
   private reachedS = 0;
   /** When the last validation ended, on the monotonic clock. It is Infinity during a validation. */
   private validatedMs = -Infinity;
@@ -163,7 +166,7 @@ export class ConsensusLink {
         return this.builder.request(output);
       case "validate":
         this.builder.pause();
-        this.reachedS = Math.max(this.reachedS, output.block.timestamp);
+        this.reachedS = output.block.timestamp;
         this.validatedMs = Infinity;
         return this.validate(output).finally(() => (this.validatedMs = performance.now()));
       case "head":

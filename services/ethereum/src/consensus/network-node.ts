@@ -514,10 +514,17 @@ export class NetworkNode {
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !(this.sync.isReady && this.isRecent(chain.head))) {
+    while (performance.now() < deadline) {
+      if (this.sync.isReady && this.isRecent(chain.head) && !this.isUnilateral(chain.head)) return;
       if (!this.isFollower) this.demand?.want();
       await pause(POLL_MS);
     }
+  }
+
+  /** Whether this node has made a block without the other validators, so that it says nothing about how far they are. */
+  private isUnilateral({ block }: ExecutedBlock): boolean {
+    const isOwn = block.header.coinbase.toString() === this.address;
+    return isOwn && !isByzantine(this.options.kind) && this.overlay.peers.size > 0;
   }
 
   private isRecent({ block }: ExecutedBlock, withinMs: number = RECENT_MS): boolean {
