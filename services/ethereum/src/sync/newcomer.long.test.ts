@@ -87,6 +87,20 @@ test("a founder stops waiting for its sources once the chain is known to be new,
   assert.equal(await node.store.get(`${GUARD_PREFIX}testimony`), undefined);
 });
 
+test("a founder stops waiting also if it has downloaded a block that another founder has signed alone", async (t) => {
+  const kind = "proof-of-authority";
+  const [early, absent] = [await start(t, { kind }), await start(t, { kind })];
+  await early.mine();
+  absent.falsify = (message) => ({ ...message, id: message.id + 1000 });
+  let isFounded = false;
+  const node = await start(t, { kind, signer: "other", sources: [early, absent], isNewcomer: () => !isFounded });
+  await until("it has verified that block", () => node.sync.downloaded === 1);
+  isFounded = true;
+  await until("it serves", () => node.sync.fault === "");
+  await node.follow(early);
+  assert.equal(node.client.chain.head.hash, early.client.chain.head.hash);
+});
+
 test("a new node does not serve while it has no state, or lacks the trusted block", async (t) => {
   const { honest, trusted } = await histories(t, 2);
   const node = await start(t, { signer: "other", sources: [honest], trusted: { ...trusted, height: 5 } });

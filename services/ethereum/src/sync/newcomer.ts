@@ -112,8 +112,9 @@ export class Newcomer {
     const { sources, signal, node } = this.options;
     if (this.testimony === undefined) await this.record({});
     for (; !signal.aborted && this.conflict === undefined; await pause(RETRY_MS)) {
-      if (isFounded() && this.height === 0) {
+      if (isFounded() && this.chain.checkpoint.block.height === 0) {
         // A founder takes part from the first block on, so no source has to confirm its chain or can put it in doubt.
+        // If other founders have signed some blocks already, the engine fetches them again.
         this.testimony = undefined;
         await this.options.execution.store.write([[KEY, undefined]]);
         return { checkpoint: this.chain.checkpoint, blocks: [] };
