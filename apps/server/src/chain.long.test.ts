@@ -50,6 +50,11 @@ test("a consortium's validator refuses to serve the public, and a follower's key
   }
 });
 
+test("a validator that lists its peers without their keys is refused, because it could never found the chain", async (t) => {
+  const flags = { validators: `${NOBODY},0x${"2".repeat(40)}`, validatorKeyFile: "n1.key", peers: "127.0.0.1:1" };
+  await assert.rejects(start(t, flags), /must know the other validators' keys/);
+});
+
 test("a node fails its health check after a minute without a block", async (t) => {
   // Nobody has the validator's key, so the chain does not advance and its age equals the service's uptime.
   const http = await start(t, IDLE);

@@ -49,7 +49,9 @@ function peeringFault(
   }
   const namesKeys = peers.some(({ key }) => key !== undefined);
   const isGuarded = isByzantine(plan.kind) && validatorKeyFile !== "";
-  if (peers.length > 0 && !namesKeys && isGuarded) {
+  // Founders hear each other's `quorate init` only over links on which they have proved their keys.
+  const mustAgree = plan.kind === "proof-of-authority" && validatorKeyFile !== "" && plan.validators.length > 1;
+  if (peers.length > 0 && !namesKeys && (isGuarded || mustAgree)) {
     return "a validator must know the other validators' keys: list them in --peers as 0xVALIDATOR@HOST:PORT";
   }
   if (acceptFollowers && isGuarded) {
