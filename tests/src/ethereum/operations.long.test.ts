@@ -41,6 +41,7 @@ test("by authority, a founder replaces its disk, and after the loss of all disks
       /needs --chain proof-of-authority .*--empty-block-period 1\..*chain resume/,
       restored.stderr,
     );
+    assert.doesNotMatch(restored.stdout, /old cluster|quorate serve/);
 
     await cluster.start(...cluster.names);
     for (const name of cluster.names) {

@@ -120,14 +120,19 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
   );
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
+  // A node of a chain belongs to no cluster, and the other nodes may go on running.
+  const forChain = [`Start the node with its previous settings, and with --data-dir ${dataDir}.`];
+  const forCluster = [
+    `Lost: every write after ${restored.cluster.created}.`,
+    "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
+    ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
+  ];
   const lines = [
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
     ...aboutRevisions(restored.hasRevision, bumpRevision, "restore every member again, into an empty directory,"),
-    `Lost: every write after ${restored.cluster.created}.`,
-    "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
-    ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
+    ...(restored.groups.some((group) => group.name === "ethereum") ? forChain : forCluster),
     ...aboutOwner(dataDir),
   ];
   terminal.write(`${lines.join("\n")}\n`);
