@@ -31,9 +31,11 @@ export function localChain(
     const reason = `${directory} has a chain of ${known} nodes: use --nodes ${known}, or choose another --data-dir`;
     throw new ServerError({ code: "settings", reason });
   }
+  // A single missing directory is a lost disk, whose node must get the chain from the others. Without any, the chain begins anew.
+  const isNew = known === 0 || [...peers.keys()].every((name) => !fs.existsSync(path.join(directory, name)));
   const nodes = Array.from(peers, ([name, peer]) => {
     const [key, keyFile] = [derivedKey(KEY_SEED, name), path.join(directory, `${name}.validator`)];
-    if (known === 0) {
+    if (isNew) {
       markFounder(path.join(directory, name), "all");
       fs.writeFileSync(keyFile, Buffer.from(key).toString("hex"), { mode: 0o600 });
     }
