@@ -17,6 +17,7 @@ import { Endpoint } from "../gateway/endpoint.ts";
 import { LevelStore } from "../storage/level-store.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
 import type { Store } from "../storage/store.ts";
+import { TrieNodes } from "../storage/trie-nodes.ts";
 import { Filters } from "./filters.ts";
 import type { RpcLog } from "./format.ts";
 import { logsOf, readLogFilter } from "./log-filter.ts";
@@ -134,6 +135,32 @@ test("a search that overlaps a reorganisation returns the logs of one branch", a
     return block;
   });
   assert.deepEqual(heightsOf(await search({})), [2]);
+});
+
+test("a search begins again also if only the last block of its range is replaced", async (t) => {
+  const { chain, add, search } = await open(t);
+  const first = await add([log(1)]);
+  await add([]);
+  const at = chain.at.bind(chain);
+  t.mock.method(chain, "at").mock.mockImplementationOnce(async (height) => {
+    await add([log(1)], first);
+    return at(height);
+  });
+  assert.deepEqual(heightsOf(await search({})), [1, 2]);
+});
+
+test("a search is refused while its range has skipped blocks, and finds their logs once they are executed", async (t) => {
+  const source = await open(t);
+  const blocks = [await source.add([log(1)]), await source.add([log(1)])];
+  const store = new MemoryStore();
+  const { chain, add, search } = await open(t, store);
+  await chain.startAt(blocks[1]!);
+  await add([log(1)]);
+  for (const block of blocks) {
+    await assert.rejects(search({}), new RegExp(`has not executed blocks ${numberOf(block)} to 2`));
+    await chain.addSkipped(block, new TrieNodes(store));
+  }
+  assert.deepEqual(heightsOf(await search({ address: address(1) })), [1, 2, 3]);
 });
 
 test("a search has at most 50,000 results, unless they are in a single block", async (t) => {
