@@ -63,7 +63,7 @@ async function runBank({ protocol, name, members, folder }: Settings) {
     async onOutput(output) {
       const { tx } = output;
       if (output.type === "settle") {
-        // An output may be repeated, so a transfer that is no longer prepared changes nothing.
+        // The same `settle` can arrive twice. The first removes the transfer from `prepared`, so the second adds nothing.
         if (output.outcome === "committed") account.balance += account.prepared[tx] ?? 0;
         delete account.prepared[tx];
         booked.delete(tx);

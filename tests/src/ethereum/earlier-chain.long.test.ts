@@ -44,7 +44,7 @@ for (const kind of ["bft", "proof-of-stake", "proof-of-authority", "proof-of-wor
         await finds(cluster, "n1", 1);
         await succeeds("backup", path.join(written, "backup"), "--endpoints", cluster.http("n1"));
         await cluster.process("n1").terminate();
-        // LevelDB's own log has nothing but the times and the threads of this run.
+        // Leave out the file LOG. It holds no data, only LevelDB's diagnostic messages, which differ in each run.
         const filter = (file: string) => path.basename(file) !== "LOG";
         fs.cpSync(cluster.dataDir("n1"), path.join(written, "n1"), { recursive: true, filter });
       }),

@@ -60,7 +60,7 @@ export class Queries {
 
   onRequest(ctx: Ctx, swim: Swim, request: RequestId, query: QueryRequest): void {
     if (query.name.startsWith(INTERNAL) && (query.name !== `${INTERNAL}ping` || query.payload.length > 0)) {
-      // These are Serf's words, which its clients show.
+      // Use the same error text as HashiCorp's agent, because the `serf` command prints it to the user.
       const reason = `Queries cannot contain the '${INTERNAL}' prefix`;
       return ctx.replyEagerly(request, { type: "refused", reason });
     }

@@ -192,7 +192,7 @@ export class SerfAgent {
     try {
       return await this.wait(collected, { signal, timeoutMs });
     } finally {
-      // The query would otherwise count as open until `collectMs` has passed.
+      // End the query now, or it would count towards the limit of open queries until `collectMs` has passed.
       asked?.then((end) => end()).catch(() => {});
     }
   }
