@@ -141,7 +141,10 @@ export class Chubby {
   private live: LiveSession | undefined;
   /** Open files of the session, by handle. */
   private readonly files = new Map<number, OpenFile>();
-  /** Files that {@link lock} has opened, by path. */
+  /**
+   * Files that {@link lock} has opened or is opening, by path. An entry outlives its session, until a call finds it
+   * expired. If an entry in use were dropped, the next call would open a second handle and wait behind the first.
+   */
   private readonly locks = new Map<string, LockFile>();
   private handles = 0;
   private isClosed = false;
@@ -519,13 +522,11 @@ export class Chubby {
   }
 
   private async begin(limit: Limit | undefined): Promise<LiveSession> {
-    this.locks.clear();
     const listener: SessionListener = {
       onSession: (event) => {
-        if (event === "failover") this.checkLocks();
-        else if (event === "jeopardy") for (const file of this.files.values()) file.suspendLock();
+        if (event === "jeopardy") for (const file of this.files.values()) file.suspendLock();
         else if (event === "safe") for (const file of this.files.values()) file.resumeLock();
-        else this.invalidateFiles();
+        else if (event === "expired") this.invalidateFiles();
         notify(this.calls.logger, "the onEvent listener", () => this.onEvent?.(event));
       },
       onHandle: ({ handle, event, path }: HandleEvent) => {
@@ -534,6 +535,7 @@ export class Chubby {
         if (event === "handleInvalid") this.files.delete(handle);
         file?.notify(event, path);
       },
+      checkLocks: (isValid) => Promise.all(Array.from(this.files.values(), (file) => file.checkLock(isValid))),
     };
     const live = await LiveSession.begin(this.master, this.settings, this.clock, this.timeoutMs, listener, limit);
     if (this.isClosed) {
@@ -577,14 +579,6 @@ export class Chubby {
   /** Forgets a lock file, unless another call has opened the path again in the meantime. */
   private forget(path: string, used: LockFile): void {
     if (this.locks.get(path) === used) this.locks.delete(path);
-  }
-
-  /**
-   * Asks the new master after a failover whether each held lock is still valid. An administrator may have broken one,
-   * and the old master may have failed before reporting that.
-   */
-  private checkLocks(): void {
-    for (const file of this.files.values()) void file.checkLock().catch(() => {});
   }
 
   /** Tells every handle that it has ended with its session (Burrows 2006, §2.5). */

@@ -4,7 +4,7 @@ import type { Limit } from "@quorate/calls";
 import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
 
 import type { WakingClock } from "./clock.ts";
-import type { MasterClient } from "./master-client.ts";
+import type { JsonAnswer, MasterClient } from "./master-client.ts";
 
 /**
  * A change in the state of a client's session.
@@ -19,6 +19,8 @@ export type SessionEvent = "jeopardy" | "safe" | "expired" | "failover";
 export interface SessionListener {
   readonly onSession: (event: SessionEvent) => void;
   readonly onHandle: (event: HandleEvent) => void;
+  /** Ends each held lock whose sequencer is not valid. The lease is not renewed until this has finished. */
+  readonly checkLocks: (isValid: (sequencer: string) => Promise<boolean>) => Promise<unknown>;
 }
 
 /**
@@ -119,18 +121,29 @@ export class LiveSession {
     await this.master.call("end", CLOSE_MS, () => request).catch(() => {});
   }
 
-  private async renew(): Promise<void> {
-    const waitMs = longestHoldMs(this.settings) + ANSWER_MS;
-    let sentAt = 0;
-    const request = () => {
+  /** Repeats a call until a master answers it. It fails if the session expires first. */
+  private ask(name: string, body: () => object): Promise<JsonAnswer> {
+    return this.master.call(name, Infinity, () => {
       if (this.hasExpired) throw new Error("the session has expired");
+      return { body: body(), waitMs: longestHoldMs(this.settings) + ANSWER_MS };
+    });
+  }
+
+  private async check(sequencer: string): Promise<boolean> {
+    const answer = await this.ask("check", () => ({ sequencer }));
+    return answer.type === "checked" && answer.isValid;
+  }
+
+  private async renew(): Promise<void> {
+    let sentAt = 0;
+    const keepAlive = () => {
       sentAt = this.clock.now();
       const { type: _, ...body } = this.session.keepAlive(sentAt);
-      return { body, waitMs };
+      return body;
     };
     while (!this.hasExpired) {
       try {
-        const answer = await this.master.call("keepAlive", Infinity, request);
+        const answer = await this.ask("keepAlive", keepAlive);
         if (answer.type === "renewed") {
           const events = this.session.renewed(this.clock.now(), sentAt, answer);
           // Deliver the events first, so that a lock that was broken during a jeopardy is not resumed.
@@ -139,6 +152,9 @@ export class LiveSession {
         } else if (answer.type === "failover") {
           this.session.follow(answer.epoch);
           this.listener.onSession("failover");
+          // An operator may have broken a lock, and the old master may have failed before reporting that. A renewed
+          // lease would vouch for that lock, so ask the new master about each lock before the next KeepAlive.
+          await this.listener.checkLocks((sequencer) => this.check(sequencer));
         }
       } catch {
         // The master has ended the session, or the grace period is over.

@@ -8,7 +8,7 @@ interface Master extends Pick<MasterClient, "call" | "close"> {
   send: (name: string, ...rest: readonly unknown[]) => Promise<unknown>;
   readonly connections: {
     readonly failover: { endpoints: readonly string[] };
-    readonly route: { readonly connection: CallSocket };
+    readonly route?: { readonly connection: CallSocket };
   };
 }
 
@@ -25,6 +25,6 @@ export function cutOff(client: object): () => void {
   const { failover, route } = masterOf(client).connections;
   const { endpoints } = failover;
   failover.endpoints = ["127.0.0.1:1"];
-  route.connection.close();
+  route?.connection.close();
   return () => void (failover.endpoints = endpoints);
 }

@@ -90,7 +90,7 @@ export class OpenFile {
   private readonly changes = new OneAtATime();
   private lock: HeldLock | undefined;
   /**
-   * Counts how often the lock was released or lost. If the count changes during an `acquire` call,
+   * Counts how often the lock was released or may have been lost. If the count changes during an `acquire` call,
    * `take` knows that the answer may be outdated.
    */
   private losses = 0;
@@ -293,14 +293,14 @@ export class OpenFile {
   }
 
   /**
-   * Asks the cell whether the lock is still held.
+   * Ends the lock if it is no longer valid after a failover.
    * @internal
    */
-  async checkLock(): Promise<void> {
+  async checkLock(isValid: (sequencer: string) => Promise<boolean>): Promise<void> {
+    // A grant from the old master may still be on its way, and is as doubtful as a lock that is already held.
+    this.losses++;
     const { lock } = this;
-    if (lock === undefined) return;
-    const answer = await this.calls.call("check", { sequencer: lock.sequencer });
-    if (answer.type === "checked" && !answer.isValid && this.lock === lock) this.endLock();
+    if (lock !== undefined && !(await isValid(lock.sequencer)) && this.lock === lock) this.endLock();
   }
 
   /**
@@ -387,9 +387,13 @@ export class OpenFile {
   /** @throws ChubbyError `expired` if no master answers before the session expires. */
   private whileSessionLives<T>(send: () => Promise<T>, limit: Limit | undefined): Promise<T> {
     return untilAnswered(() => {
-      if (this.hasExpired) throw new ChubbyError("expired", `the session of ${this.path} has expired`, "unknown");
+      this.checkSession();
       return send();
     }, limit);
+  }
+
+  private checkSession(): void {
+    if (this.hasExpired) throw new ChubbyError("expired", `the session of ${this.path} has expired`, "unknown");
   }
 
   private hold(answer: JsonAnswer, mode: LockMode): HeldLock {
@@ -447,6 +451,7 @@ export class OpenFile {
   private async take(mode: LockMode, isPatient: boolean, limit: Limit | undefined): Promise<HeldLock> {
     const sequence = ++this.sequence;
     for (;;) {
+      this.checkSession();
       const { losses } = this;
       const send = () => this.send("acquire", { mode, isPatient }, sequence, limit);
       // A waiting request must outlast an outage, because the cell keeps it in the queue and may grant it afterwards.

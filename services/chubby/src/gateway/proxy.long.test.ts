@@ -91,7 +91,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   });
   await Promise.all(clients.map((client) => client.connect()));
   const sockets = (): unknown[] => {
-    return clients.map((client) => masterOf(client).connections.route.connection);
+    return clients.map((client) => masterOf(client).connections.route!.connection);
   };
   const before = sockets();
   failing.left = 5;

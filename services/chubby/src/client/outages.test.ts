@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { NodeFailure } from "@quorate/calls";
 import { until } from "@quorate/testkit/wait";
 
 import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
@@ -29,6 +30,28 @@ async function setUp(t: TestContext, options: Partial<ChubbyOptions> = {}) {
     await until(event, () => events.includes(event));
   };
   return { cell, other, events, skip };
+}
+
+function sessionOf(cell: Chubby): string {
+  return (Reflect.get(cell, "live") as { readonly name: string }).name;
+}
+
+/**
+ * Answers the client's next KeepAlive with `failover`. No event of a handle arrives from then on.
+ * @param onSend - Is called before each request, and may throw to make it fail.
+ */
+function failOver(t: TestContext, cell: Chubby, onSend: (name: string) => void = () => {}): void {
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  let hasFailed = false;
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+    onSend(name);
+    const answer = await ask(name, ...rest);
+    if (name !== "keepAlive") return answer;
+    if (hasFailed) return { ...(answer as object), notices: [] };
+    hasFailed = true;
+    return { type: "failover", epoch: 1 };
+  });
 }
 
 test("a lock that survives a jeopardy is held again, and one that was released meanwhile is not", async (t) => {
@@ -80,7 +103,7 @@ test("a waiting lock outlasts an outage and its session, while other calls give 
   const held = await other.lock("/x");
   const waiting = cell.lock("/x");
   await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
-  const { name: session } = Reflect.get(cell, "live") as { readonly name: string };
+  const session = sessionOf(cell);
   const reconnect = cutOff(cell);
   await assert.rejects(cell.list("/"), { reason: "unreachable" });
   await skip(settings.leaseMs + settings.graceMs, "expired");
@@ -140,4 +163,51 @@ test("an open fails if its session expires before the answer arrives", async (t)
     return answer;
   });
   await assert.rejects(cell.open("/x", { create: "may" }), { reason: "expired", outcome: "unknown" });
+});
+
+test("calls for one lock share it, even if the session began only after several tries", async (t) => {
+  const { cell } = await setUp(t, { timeoutMs: 50 });
+  const reconnect = cutOff(cell);
+  const read = cell.read("/x", { timeoutMs: 20 });
+  const first = cell.lock("/x");
+  await assert.rejects(read, { reason: "unreachable" });
+  for (let i = 0; i < 3; i++) await assert.rejects(cell.connect(), { reason: "unreachable" });
+  reconnect();
+  const lock = await first;
+  assert.equal(await cell.lock("/x", { timeoutMs: 10_000 }), lock);
+});
+
+test("a lock whose session has expired is taken again in the next session", async (t) => {
+  const { cell, other, skip } = await setUp(t);
+  const old = await cell.lock("/x");
+  const session = sessionOf(cell);
+  const reconnect = cutOff(cell);
+  await skip(settings.leaseMs + settings.graceMs, "expired");
+  reconnect();
+  // The cell still has the old session, and would tell its handle that it holds the lock.
+  const next = cell.lock("/x", { timeoutMs: 10_000 });
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  await other.call("end", { session });
+  assert.deepEqual([(await next).isHeld, old.isHeld], [true, false]);
+});
+
+test("a lock that was broken before a failover is never held again, however long its check fails", async (t) => {
+  const held: boolean[] = [];
+  const { cell, other, events, skip } = await setUp(t, {
+    timeoutMs: 50,
+    onEvent: (event) => (events.push(event), held.push(broken.isHeld)),
+  });
+  const [broken, kept] = [await cell.lock("/broken"), await cell.lock("/kept")];
+  const reconnect = cutOff(cell);
+  await skip(settings.leaseMs, "jeopardy");
+  // This frees the lock without an event, as if the old master had failed before it could send one.
+  await other.call("release", { session: sessionOf(cell), handle: 1, sequence: 100 });
+  let failures = 0;
+  failOver(t, cell, (name) => {
+    if (name === "check" && ++failures <= 12) throw new NodeFailure("unknown", "no answer", { stays: true });
+  });
+  reconnect();
+  await until("safe", () => events.includes("safe"));
+  assert.deepEqual(events, ["jeopardy", "failover", "safe"]);
+  assert.deepEqual([held, broken.isHeld, kept.isHeld], [[false, false, false], false, true]);
 });
