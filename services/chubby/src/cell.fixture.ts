@@ -50,10 +50,15 @@ export async function serve(
 }
 
 /** Starts a cluster of one node with a cell. Resolves to its endpoint. */
-export async function startCell(t: TestContext, options: ServiceOptions = {}): Promise<string> {
+export async function startCell(
+  t: TestContext,
+  options: ServiceOptions = {},
+  onServer?: (server: ChubbyServer) => void,
+): Promise<string> {
   const { endpoint, stop } = await startService(chubby, ({ node, group }) => {
     const cell = new Cell();
     const server = serverOf(node.replicate({ ...group, machine: cell }), cell, options);
+    onServer?.(server);
     return { http: server.port.http, close: () => server.close() };
   });
   t.after(async () => {

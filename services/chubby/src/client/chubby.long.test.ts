@@ -310,7 +310,7 @@ test("after a fail-over, a client learns that it has lost a lock, even if the ev
   const [holder, other] = [client(), client()];
   const [broken, kept] = [await holder.lock("/x"), await holder.lock("/y")];
   // Release the lock of the holder's first handle without the holder's knowledge.
-  const { name: session } = (await Reflect.get(holder, "session")) as { readonly name: string };
+  const { name: session } = Reflect.get(holder, "live") as { readonly name: string };
   await holder.call("release", { session, handle: 1, sequence: 100 });
   assert.ok((await other.lock("/x")).isHeld && broken.isHeld);
   const master = masterOf(holder);

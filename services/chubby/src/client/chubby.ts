@@ -13,6 +13,7 @@ import {
   closeTimeout,
   type Limit,
   notify,
+  requestMs,
 } from "@quorate/calls";
 import { checkTls } from "@quorate/calls/node";
 import {
@@ -28,7 +29,6 @@ import {
 import {
   type Acl,
   type EventName,
-  type HandleEvent,
   type Interest,
   INTERESTS,
   type LockMode,
@@ -57,7 +57,10 @@ export interface ChubbyOptions extends MasterOptions {
   readonly timeoutMs?: number | undefined;
   /** The cell's session settings. Pass them only if the nodes do not use the defaults. */
   readonly settings?: SessionSettings | undefined;
-  /** Receives the errors that your event listeners throw. By default they are printed to the console. */
+  /**
+   * Receives the errors that your event listeners throw, and a warning if `lock` finds no master within `timeoutMs`. By
+   * default they are printed to the console.
+   */
   readonly logger?: Log | undefined;
 }
 
@@ -135,9 +138,7 @@ export class Chubby {
   private readonly onEvent: ((event: SessionEvent) => void) | undefined;
   private readonly calls: FileCalls;
   private readonly clock = new WakingClock();
-  private session: Promise<LiveSession> | undefined;
-  /** The limit of the call that has begun the session. */
-  private sessionLimit: Limit | undefined;
+  private beginning: Promise<LiveSession> | undefined;
   private live: LiveSession | undefined;
   /** Open files of the session, by handle. */
   private readonly files = new Map<number, OpenFile>();
@@ -160,6 +161,9 @@ export class Chubby {
     checkOptionNames(options, CHUBBY_OPTIONS);
     const { onEvent, settings = SESSION_DEFAULTS, timeoutMs, logger = consoleLog, ...master } = options;
     if (!Array.isArray(master.endpoints)) throw new TypeError('endpoints must be an array, such as ["10.0.0.1:7500"]');
+    if (master.endpoints.join().includes("://")) {
+      throw new TypeError('each endpoint must be a host and a port, such as "10.0.0.1:7500", not a URL');
+    }
     checkTls(master.tls);
     // The message must not show the value, because it is a secret.
     if (typeof (master.token ?? "") !== "string") throw new TypeError("token must be a string");
@@ -494,50 +498,39 @@ export class Chubby {
   }
 
   /** Returns the current session, and begins a new one if there is none or it has expired. */
-  private current(limit: Limit | undefined): Promise<LiveSession> {
-    if (this.isClosed) return Promise.reject(closed());
+  private async current(limit: Limit | undefined): Promise<LiveSession> {
+    if (this.isClosed) throw closed();
     const { live } = this;
-    if (live?.hasExpired === true) {
-      this.live = undefined;
-      this.session = undefined;
-      // End the expired session's locks now, rather than waiting for its timer, which may fire late.
-      live.expire();
-    }
-    if (this.session === undefined) {
-      this.sessionLimit = limit;
-      this.session = this.begin(limit).catch((error: unknown) => {
-        this.session = undefined;
-        throw error;
-      });
-    }
-    const { sessionLimit: other } = this;
-    if (this.live !== undefined || other === limit) return this.session;
-    // Another call is beginning the session under its own limit. If that call gives up first, this one takes over.
-    return this.session.catch((error: unknown) => {
-      const hasTimeLeft = limit?.timeoutMs !== undefined && hasReason(error, "unreachable");
+    if (live?.hasExpired === false) return live;
+    this.live = undefined;
+    // End the expired session's locks now, rather than waiting for its timer, which may fire late.
+    live?.expire();
+    // All waiting calls share one short try after another, so that each call can give up at its own time.
+    const endMs = performance.now() + requestMs(this.timeoutMs, limit);
+    for (;;) {
       limit?.signal.throwIfAborted();
-      if (!hasTimeLeft && other?.signal.aborted !== true) throw error;
-      return this.current(limit);
-    });
+      try {
+        return await (this.beginning ??= this.begin().finally(() => (this.beginning = undefined)));
+      } catch (error) {
+        if (!hasReason(error, "unreachable") || performance.now() >= endMs) throw error;
+        if (limit !== undefined) limit.failure = (error as ChubbyError).summary;
+      }
+    }
   }
 
-  private async begin(limit: Limit | undefined): Promise<LiveSession> {
+  private async begin(): Promise<LiveSession> {
     const listener: SessionListener = {
       onSession: (event) => {
         if (event === "jeopardy") for (const file of this.files.values()) file.suspendLock();
         else if (event === "safe") for (const file of this.files.values()) file.resumeLock();
         else if (event === "expired") this.invalidateFiles();
+        else for (const [handle, file] of this.files) if (file.isWatched) void this.checkFile(handle, file);
         notify(this.calls.logger, "the onEvent listener", () => this.onEvent?.(event));
       },
-      onHandle: ({ handle, event, path }: HandleEvent) => {
-        const file = this.files.get(handle);
-        // An invalid handle gets no further events, not even when its session expires.
-        if (event === "handleInvalid") this.files.delete(handle);
-        file?.notify(event, path);
-      },
+      onHandle: ({ handle, event, path }) => this.tell(handle, event, path),
       checkLocks: (isValid) => Promise.all(Array.from(this.files.values(), (file) => file.checkLock(isValid))),
     };
-    const live = await LiveSession.begin(this.master, this.settings, this.clock, this.timeoutMs, listener, limit);
+    const live = await LiveSession.begin(this.master, this.settings, this.clock, listener);
     if (this.isClosed) {
       await live.close();
       throw closed();
@@ -553,6 +546,7 @@ export class Chubby {
       return untilAnswered(
         () => this.openHandle(handle, path, { ...options, create: options.create ?? "may" }, limit),
         limit,
+        ({ message }) => this.calls.logger.warn(`still waiting for the lock of ${path}: ${message}`),
       );
     };
     const used = this.locks.get(path) ?? { opening: open(), limit, calls: 0 };
@@ -579,6 +573,19 @@ export class Chubby {
   /** Forgets a lock file, unless another call has opened the path again in the meantime. */
   private forget(path: string, used: LockFile): void {
     if (this.locks.get(path) === used) this.locks.delete(path);
+  }
+
+  private tell(handle: number, event: EventName, path: string): void {
+    const file = this.files.get(handle);
+    // An invalid handle gets no further events, not even when its session expires.
+    if (event === "handleInvalid") this.files.delete(handle);
+    file?.notify(event, path);
+  }
+
+  /** Tells a handle's listener if its file is gone, because that event may have been lost in a failover. */
+  private async checkFile(handle: number, file: OpenFile): Promise<void> {
+    // An error means that the session has ended, which the listener hears anyway, or that we may not read the file.
+    if (await file.isDeleted().catch(() => false)) this.tell(handle, "handleInvalid", file.path);
   }
 
   /** Tells every handle that it has ended with its session (Burrows 2006, §2.5). */

@@ -97,7 +97,7 @@ export class HeldLock {
 
   /** @internal */
   resume(): void {
-    if (this.controller.signal.aborted) this.controller = new AbortController();
+    this.controller = new AbortController();
   }
 
   private releaseOnce(): Promise<void> {

@@ -1,6 +1,5 @@
 /** Keeps a client's session alive by sending KeepAlives, and reports changes of its state. */
 
-import type { Limit } from "@quorate/calls";
 import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
 
 import type { WakingClock } from "./clock.ts";
@@ -36,6 +35,9 @@ export const ANSWER_MS = 1000;
  */
 const CLOSE_MS = 3000;
 
+/** How long `begin` keeps starting new attempts. An attempt that has started may take longer. */
+const BEGIN_MS = 50;
+
 /** Longest interval between two checks of the session's state. */
 const MOST_WAIT_MS = 1000;
 
@@ -43,32 +45,30 @@ export class LiveSession {
   readonly session: Session;
   /** How often an `open` was repeated in this session. */
   retries = 0;
+  isClosed = false;
   private readonly master: MasterClient;
   private readonly settings: SessionSettings;
   private readonly clock: WakingClock;
   private readonly listener: SessionListener;
   private state: SessionState = "valid";
   private timer: NodeJS.Timeout | undefined;
-  private isClosed = false;
 
   /**
    * Begins a session at the master, and starts sending KeepAlives.
-   * @throws ChubbyError if no master answers within `timeoutMs`.
+   * @throws ChubbyError if no master answers within {@link BEGIN_MS}.
    */
   static async begin(
     master: MasterClient,
     settings: SessionSettings,
     clock: WakingClock,
-    timeoutMs: number,
     listener: SessionListener,
-    limit: Limit | undefined,
   ): Promise<LiveSession> {
     let sentAt = 0;
     const request = () => {
       sentAt = clock.now();
       return { body: {}, waitMs: settings.leaseMs };
     };
-    const answer = await master.call("begin", timeoutMs, request, limit);
+    const answer = await master.call("begin", BEGIN_MS, request);
     if (answer.type !== "begun") throw new Error(`unexpected response to begin: ${answer.type}`);
     return new LiveSession(new Session(answer, sentAt, settings), master, settings, clock, listener);
   }
@@ -108,15 +108,10 @@ export class LiveSession {
     this.observe();
   }
 
-  /** Stops renewing the session, so that it expires. */
-  abandon(): void {
-    this.isClosed = true;
-    clearTimeout(this.timer);
-  }
-
   /** Ends the session. If no master answers within {@link CLOSE_MS}, the session expires with its lease. */
   async close(): Promise<void> {
-    this.abandon();
+    this.isClosed = true;
+    clearTimeout(this.timer);
     const request = { body: { session: this.name }, waitMs: ANSWER_MS };
     await this.master.call("end", CLOSE_MS, () => request).catch(() => {});
   }

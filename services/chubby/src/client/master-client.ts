@@ -93,13 +93,21 @@ export class MasterClient {
   }
 }
 
-/** Repeats a call for as long as it fails because no master answers. The call must be safe to repeat. */
-export async function untilAnswered<T>(call: () => Promise<T>, limit: Limit | undefined): Promise<T> {
-  for (;;) {
+/**
+ * Repeats a call for as long as it fails because no master answers. The call must be safe to repeat.
+ * @param warn - Is called before the first repetition.
+ */
+export async function untilAnswered<T>(
+  call: () => Promise<T>,
+  limit: Limit | undefined,
+  warn?: (error: Error) => void,
+): Promise<T> {
+  for (let isFirst = true; ; isFirst = false) {
     try {
       return await call();
     } catch (error) {
       if (!hasReason(error, "unreachable") || limit?.signal.aborted === true) throw error;
+      if (isFirst) warn?.(error as Error);
       await pause(RETRY_MS);
     }
   }

@@ -303,6 +303,20 @@ export class OpenFile {
     if (lock !== undefined && !(await isValid(lock.sequencer)) && this.lock === lock) this.endLock();
   }
 
+  /** @internal */
+  get isWatched(): boolean {
+    return this.listener !== undefined;
+  }
+
+  /**
+   * Asks the master whether the file that this handle has opened was deleted.
+   * @internal
+   */
+  async isDeleted(): Promise<boolean> {
+    const answer = await this.whileSessionLives(() => this.calls.call("get", { path: this.path }), undefined);
+    return answer.type === "file" && answer.stat?.instance !== this.instance;
+  }
+
   /**
    * Marks the held lock as lost or given up, which aborts its signal.
    * @internal
@@ -393,6 +407,8 @@ export class OpenFile {
   }
 
   private checkSession(): void {
+    // If the client was closed, the request itself fails, with the reason `closed`.
+    if (this.session.isClosed) return;
     if (this.hasExpired) throw new ChubbyError("expired", `the session of ${this.path} has expired`, "unknown");
   }
 
@@ -405,14 +421,19 @@ export class OpenFile {
     // If this handle still has an earlier lock, mark it as ended. That lock was lost, but the event that says so may
     // not have arrived yet.
     this.lock?.end();
-    this.lock = new HeldLock(
+    const lock: HeldLock = new HeldLock(
       sequencer,
       generation,
       () => session.isValid,
-      () => this.releaseLock(),
+      () => (this.isSuperseded(lock) ? Promise.resolve() : this.releaseLock()),
       this.calls.timeoutMs,
     );
-    return this.lock;
+    return (this.lock = lock);
+  }
+
+  /** Whether the handle holds or awaits a newer lock, which the release of a lost one must not give up. */
+  private isSuperseded(lock: HeldLock): boolean {
+    return this.lock === undefined ? this.waiting > 0 : this.lock !== lock;
   }
 
   /** Queues a request for the lock, and withdraws it if the limit is reached. */

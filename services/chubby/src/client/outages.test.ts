@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { NodeFailure } from "@quorate/calls";
+import { consoleLog } from "@quorate/net/log";
 import { until } from "@quorate/testkit/wait";
 
 import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
+import type { ChubbyServer } from "../gateway/server.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import type { WakingClock } from "./clock.ts";
 import { cutOff, masterOf } from "./master-client.fixture.ts";
@@ -14,9 +16,12 @@ const settings = { ...SETTINGS, leaseMs: 600_000, holdMs: 100, graceMs: 600_000 
 
 /** Starts a cell with a client to disturb, and another one. */
 async function setUp(t: TestContext, options: Partial<ChubbyOptions> = {}) {
-  const endpoints = [await startCell(t, { settings })];
+  let server: ChubbyServer | undefined;
+  const endpoints = [await startCell(t, { settings }, (started) => (server = started))];
   const events: string[] = [];
-  const cell = new Chubby({ endpoints, settings, onEvent: (event) => events.push(event), ...options });
+  const warnings: unknown[] = [];
+  const logger = { ...consoleLog, warn: (text: unknown) => void warnings.push(text) };
+  const cell = new Chubby({ endpoints, settings, logger, onEvent: (event) => events.push(event), ...options });
   const other = new Chubby({ endpoints, settings });
   for (const client of [cell, other]) closeFirst(t, client);
   await other.connect();
@@ -29,7 +34,7 @@ async function setUp(t: TestContext, options: Partial<ChubbyOptions> = {}) {
     skippedMs += ms;
     await until(event, () => events.includes(event));
   };
-  return { cell, other, events, skip };
+  return { cell, other, events, warnings, skip, breakLock: (path: string) => server!.breakLock(path) };
 }
 
 function sessionOf(cell: Chubby): string {
@@ -193,15 +198,14 @@ test("a lock whose session has expired is taken again in the next session", asyn
 
 test("a lock that was broken before a failover is never held again, however long its check fails", async (t) => {
   const held: boolean[] = [];
-  const { cell, other, events, skip } = await setUp(t, {
+  const { cell, events, skip, breakLock } = await setUp(t, {
     timeoutMs: 50,
     onEvent: (event) => (events.push(event), held.push(broken.isHeld)),
   });
   const [broken, kept] = [await cell.lock("/broken"), await cell.lock("/kept")];
   const reconnect = cutOff(cell);
   await skip(settings.leaseMs, "jeopardy");
-  // This frees the lock without an event, as if the old master had failed before it could send one.
-  await other.call("release", { session: sessionOf(cell), handle: 1, sequence: 100 });
+  await breakLock("/broken");
   let failures = 0;
   failOver(t, cell, (name) => {
     if (name === "check" && ++failures <= 12) throw new NodeFailure("unknown", "no answer", { stays: true });
@@ -210,4 +214,113 @@ test("a lock that was broken before a failover is never held again, however long
   await until("safe", () => events.includes("safe"));
   assert.deepEqual(events, ["jeopardy", "failover", "safe"]);
   assert.deepEqual([held, broken.isHeld, kept.isHeld], [[false, false, false], false, true]);
+});
+
+test("a watch learns of a deletion whose event was lost in a failover", async (t) => {
+  const { cell, other } = await setUp(t);
+  const heard: string[] = [];
+  const onEvent = (event: string, path: string): void => void heard.push(`${event} ${path}`);
+  for (const path of ["/kept", "/deleted", "/replaced"]) await cell.open(path, { create: "may", onEvent });
+  const reconnect = cutOff(cell);
+  for (const path of ["/deleted", "/replaced"]) await (await other.open(path)).delete();
+  await other.open("/replaced", { create: "must" });
+  failOver(t, cell);
+  reconnect();
+  await until("both deletions are reported", () => heard.length >= 2);
+  assert.deepEqual(heard.toSorted(), ["handleInvalid /deleted", "handleInvalid /replaced"]);
+});
+
+test("closing a broken lock leaves the client's newer lock, and its wait for one, alone", async (t) => {
+  const { cell, other, breakLock } = await setUp(t);
+  const lose = async () => {
+    const lock = await cell.lock("/x");
+    await breakLock("/x");
+    await until("the lock is lost", () => !lock.isHeld);
+    return lock;
+  };
+  const [first, second] = [await lose(), await lose()];
+  const held = await other.lock("/x");
+  const waiting = cell.lock("/x");
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  const send = t.mock.method(masterOf(cell), "send");
+  await first.close();
+  await held.release();
+  const newer = await waiting;
+  await second.close();
+  assert.deepEqual([newer.isHeld, await other.check(newer.sequencer)], [true, true]);
+  assert.ok(send.mock.calls.every(({ arguments: [name] }) => name !== "close"));
+});
+
+test("a call that joins the beginning of a session waits for its own time", async (t) => {
+  const { cell } = await setUp(t, { timeoutMs: 60_000 });
+  let skippedMs = 0;
+  const now = performance.now.bind(performance);
+  t.mock.method(performance, "now", () => now() + skippedMs);
+  const reconnect = cutOff(cell);
+  const first = assert.rejects(cell.connect(), { reason: "unreachable" });
+  skippedMs += 40_000;
+  const second = cell.connect();
+  skippedMs += 21_000;
+  await first;
+  reconnect();
+  await second;
+});
+
+test("a lock that finds no master warns once, and stops trying when it is cancelled", async (t) => {
+  const { cell, other, warnings } = await setUp(t, { timeoutMs: 50 });
+  const reconnect = cutOff(cell);
+  const controller = new AbortController();
+  const waiting = cell.lock("/x", { signal: controller.signal });
+  const pass = async (): Promise<void> => {
+    for (let i = 0; i < 5; i++) await assert.rejects(cell.connect(), { reason: "unreachable" });
+  };
+  await until("the warning", () => warnings.length > 0);
+  await pass();
+  controller.abort();
+  await assert.rejects(waiting, { code: "cancelled" });
+  const open = t.mock.method(cell, "openHandle");
+  await pass();
+  reconnect();
+  await cell.connect({ timeoutMs: Infinity });
+  assert.ok(open.mock.callCount() <= 1);
+  assert.equal(await other.read("/x"), undefined);
+  assert.match(warnings.join("\n"), /^still waiting for the lock of \/x: no master answers.*$/);
+});
+
+test("a handle stops waiting for its lock when its session expires during an outage", async (t) => {
+  const { cell, other, skip } = await setUp(t, { timeoutMs: 50 });
+  await other.lock("/x");
+  const waiting = assert.rejects((await cell.open("/x", { timeoutMs: Infinity })).acquire(), { reason: "expired" });
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  cutOff(cell);
+  await skip(settings.leaseMs + settings.graceMs, "expired");
+  await waiting;
+  await cell.close({ timeoutMs: 0 });
+});
+
+test("closing the client aborts the signals of its locks", async (t) => {
+  const { cell } = await setUp(t);
+  const file = await cell.open("/x", { create: "may" });
+  const { signal } = await file.acquire();
+  await cell.close();
+  assert.ok(signal.aborted);
+  await assert.rejects(file.acquire(), { reason: "closed" });
+});
+
+test("a lock leaves no handle behind if the answer to its open is lost for longer than the timeout", async (t) => {
+  const { cell, other, warnings } = await setUp(t, { timeoutMs: 50 });
+  await cell.connect({ timeoutMs: Infinity });
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+    const answer = await ask(name, ...rest);
+    if (name === "open" && warnings.length === 0) throw new NodeFailure("unknown", "no answer", { stays: true });
+    return answer;
+  });
+  await (await cell.lock("/x", { isEphemeral: true })).release({ timeoutMs: Infinity });
+  assert.equal(await other.read("/x"), undefined);
+});
+
+test("a URL is refused as an endpoint", () => {
+  assert.throws(() => new Chubby({ endpoints: ["chubby://127.0.0.1:7500"] }), /a host and a port/);
 });
