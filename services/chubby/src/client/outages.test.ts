@@ -266,7 +266,7 @@ test("a call that joins the beginning of a session waits for its own time", asyn
   await second;
 });
 
-test("a lock that finds no master warns once, and stops trying when it is cancelled", async (t) => {
+test("a lock that finds no master warns once, and stops trying when it is cancelled or times out", async (t) => {
   const { cell, other, warnings } = await setUp(t, { timeoutMs: 50 });
   const reconnect = cutOff(cell);
   const controller = new AbortController();
@@ -278,6 +278,7 @@ test("a lock that finds no master warns once, and stops trying when it is cancel
   await pass();
   controller.abort();
   await assert.rejects(waiting, { code: "cancelled" });
+  await assert.rejects(cell.lock("/y", { timeoutMs: 20 }), { reason: "unreachable" });
   const open = t.mock.method(cell, "openHandle");
   await pass();
   reconnect();
