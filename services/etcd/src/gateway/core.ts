@@ -111,7 +111,8 @@ export class GatewayCore {
       this.crowding?.look();
     });
     this.stopListening = group.listen((output) => {
-      if (output.type !== "role" && output.type !== "fault") watches.advance();
+      if (output.type === "role") gate.onRole();
+      else if (output.type !== "fault") watches.advance();
       if (output.type === "fault" && output.reason !== "") {
         // This is the only trouble in which a member asks its clients to leave, because it cannot serve even a read.
         gate.onFault();

@@ -91,6 +91,14 @@ export class LeaderGate {
     this.server.stream(path, serve);
   }
 
+  /**
+   * Is called when the member's role or leader changes. Without it, checks that happen to fall into separate short
+   * elections, as in a rolling restart, would add up to one long outage.
+   */
+  onRole(): void {
+    if (!this.group.isCutOff) this.cutOffTicks = 0;
+  }
+
   /** Ends all streams, because the member has got a fault and they would stand still. */
   onFault(): void {
     this.endStreams(servesNoClient(this.group.fault));
