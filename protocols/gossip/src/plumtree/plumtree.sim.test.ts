@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Random } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
 import type { BroadcastVocabulary } from "./messages.ts";
@@ -102,11 +103,15 @@ test("every node delivers every message once, and few payloads are soon received
   assert.ok(redundancy < 0.05, `redundancy is ${redundancy}`);
 });
 
+// With 5 % of all packets lost, a tree alone would miss some nodes with nearly every message. Ids can be lost too, so a
+// rare miss remains.
 test("ids repair the loss of payloads", () => {
-  const overlay = grow(60, 3, 50);
-  for (let i = 0; i < 20; i++) broadcast(overlay, `n${i}`, `m${i}`);
-  overlay.simulation.runFor(5000);
-  for (let i = 0; i < 20; i++) assert.equal(overlay.counts.delivered.get(`m${i}`)?.size, 60);
+  let incomplete = 0;
+  for (let seed = 0; seed < 20; seed++) {
+    const overlay = grow(60, seed, 50);
+    for (let i = 0; i < 20; i++) incomplete += Number(broadcast(overlay, `n${i}`, `m${i}`, 5000) < 60);
+  }
+  assert.ok(incomplete <= 8, `${incomplete} of 400 messages have missed a node`);
 });
 
 for (const share of [30, 60, 80]) {
@@ -148,4 +153,17 @@ test("stored payloads and ids are bounded", () => {
   }
   simulation.runFor(10);
   assert.deepEqual(small.stored, { ids: 20, payloads: 3, bytes: 90 });
+});
+
+test("gossip-P3: without faults, every message arrives, although many senders keep changing the tree", () => {
+  for (let seed = 0; seed < 20; seed++) {
+    const overlay = grow(3 + (seed % 4), seed);
+    const { simulation, names, counts } = overlay;
+    const random = new Random(seed);
+    for (let i = 0; i < 400; i++)
+      broadcast(overlay, names[random.below(names.length)]!, `m${i}`, [0, 0, 10, 150][random.below(4)]);
+    simulation.runFor(10_000);
+    const lost = [...counts.delivered].filter(([, nodes]) => nodes.size < names.length).map(([id]) => id);
+    assert.deepEqual(lost, [], `seed ${seed}`);
+  }
 });

@@ -108,10 +108,11 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
   /** Ids whose payload has not arrived, each with the nodes that announced it, in the order of their announcements. */
   private readonly missing: Map<BroadcastId, readonly { readonly node: NodeId; readonly hops: number }[]> = new Map();
   /**
-   * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbour from which the
-   * message came.
+   * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbours whose links were
+   * lazy when the message was delivered. They must get its id even if their link has turned eager since, because they did
+   * not get its payload (gossip-P3).
    */
-  private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] = [];
+  private pending: { readonly id: BroadcastId; readonly hops: number; readonly to: readonly NodeId[] }[] = [];
 
   constructor(config: Partial<PlumtreeConfig> = {}) {
     this.config = Object.freeze(withDefaults(PLUMTREE_DEFAULTS, config));
@@ -238,7 +239,7 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
     }
     if (this.lazy.size === 0) return;
     if (this.pending.length === 0) ctx.setTimer("iHave", this.config.lazyMs);
-    this.pending.push({ id, hops: hops + 1, from });
+    this.pending.push({ id, hops: hops + 1, to: [...this.lazy].filter((node) => node !== from) });
     if (this.pending.length >= IDS_MAX) this.sendIds(ctx);
   }
 
@@ -269,8 +270,8 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
     ctx.cancelTimer("iHave");
     const { pending } = this;
     this.pending = [];
-    for (const node of this.lazy) {
-      const messages = pending.filter(({ from }) => from !== node).map(({ id, hops }) => ({ id, hops }));
+    for (const node of [...this.lazy, ...this.eager]) {
+      const messages = pending.filter(({ to }) => to.includes(node)).map(({ id, hops }) => ({ id, hops }));
       if (messages.length > 0) ctx.sendEagerly(node, { type: "iHave", messages });
     }
   }
