@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
@@ -51,21 +52,23 @@ describe("the guide's example works", { concurrency: 2 }, () => {
 
   test("membership only", async (t) => {
     const start = save(t, exampleOf("Membership only", PROCESSES));
-    const a = start("a");
-    await a.prints(/a join/);
-    start("b");
-    await a.prints(/b join/);
+    const [a, b] = ["a", "b"].map(start) as [Program, Program];
+    await b.prints(/a join/);
+    await a.killed();
+    await start("a").prints(/b join/);
   });
 
   test("broadcast", async (t) => {
     const start = save(t, exampleOf("Broadcast", PROCESSES));
-    const a = start("a");
-    a.write("up\n");
-    await a.prints(/up/);
-    const b = start("b");
+    const [a, b] = ["a", "b"].map(start) as [Program, Program];
     // A broadcast reaches only those who have joined, and the example does not say when that is.
     const typing = setInterval(() => b.write("hello\n"), 100);
-    await a.prints(/hello/).finally(() => clearInterval(typing));
+    atEnd(t, () => clearInterval(typing));
+    await a.prints(/hello/);
+    await a.killed();
+    // Stay away until b has given up on this neighbour, so that only its own join can bring it back.
+    await delay(3000);
+    await start("a").prints(/hello/);
   });
 
   test("two-phase commit", async (t) => {
