@@ -7,6 +7,7 @@ import { ed25519Crypto, ed25519Signer } from "./ed25519.ts";
 const [ada, bob] = [1, 2].map((byte) => ed25519Signer(new Uint8Array(32).fill(byte)));
 const hash = ed25519Crypto.hash(Uint8Array.of(42));
 const signature = ada!.sign(hash);
+const NEUTRAL = "01".padEnd(64, "0");
 
 test("hashes and signatures agree with those of OpenSSL", () => {
   assert.equal(hash, createHash("sha256").update(Uint8Array.of(42)).digest("hex"));
@@ -25,6 +26,8 @@ test("a signature is valid only for its signer and its hash, and in one spelling
     [ada!.address, hash, "f".repeat(128)],
     ["f".repeat(64), hash, signature],
     ["ada", hash, "signed"],
+    // The neutral element is not the public key of any secret key.
+    [NEUTRAL, hash, NEUTRAL + "0".repeat(64)],
   ] as const) {
     assert.equal(ed25519Crypto.verify(signer, signed, given), false);
   }

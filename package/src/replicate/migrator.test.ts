@@ -6,8 +6,9 @@ import { setImmediate as turn } from "node:timers/promises";
 
 import { Random } from "@quorate/kernel";
 
+import { EditMachine } from "./edit-machine.ts";
 import { type Entry, Instance } from "./instance.fixture.ts";
-import { toJson } from "./json/stored.ts";
+import { LargeObject, toJson } from "./json/stored.ts";
 import { type CheckedMachine, checkedMachine } from "./machine.ts";
 import { PATIENCE_MS, PIECE_LENGTH } from "./migrator.ts";
 
@@ -157,6 +158,43 @@ test("a migration goes on from a snapshot that was taken between its pieces", as
   await world.start("b", OLD).restoreFrom(world.instances.get("a")!, world.log);
   await world.settle();
   world.check(2);
+});
+
+test("a piece that is committed twice counts once", async (t) => {
+  const world = await worldWithState(t);
+  world.start("c", world.next);
+  await world.settle(2);
+  world.log.push(world.log.at(-1)!);
+  await world.settle();
+  world.check(2);
+});
+
+test("a migration keeps the receipts, so that no request runs again, and stores a large object as a tree", async (t) => {
+  const world = await worldWithState(t);
+  const { receipts } = world.instances.get("a")!.machine.head;
+  const migrate = () => Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`key ${i}`, i]));
+  const { machine } = world.start("c", { ...world.next, migrate });
+  await world.settle();
+  assert.deepEqual([machine.head.root.version, machine.head.receipts], [2, receipts]);
+  assert.ok(machine.head.root.state instanceof LargeObject);
+});
+
+test("the others wait for as long as a migration makes progress", async (t) => {
+  const world = await worldWithState(t);
+  world.start("c", world.next);
+  await world.settle(1);
+  world.execute("a", "second");
+  for (let piece = 0; piece < 3; piece++) {
+    t.mock.timers.tick(PATIENCE_MS - 1);
+    await world.settle(1);
+  }
+  await world.settle();
+  world.check(2);
+  assert.deepEqual([world.migrations, world.acknowledged.has("second")], [1, false]);
+});
+
+test("an entry of another format is refused", () => {
+  assert.throws(() => new EditMachine(() => {}).apply('{"format":2}'), /has format 2/);
 });
 
 test("a migration that is too slow loses no command, and gets twice the time for its next attempt", async (t) => {

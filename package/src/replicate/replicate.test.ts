@@ -4,7 +4,9 @@ import { rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { after, test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 
+import type { QuorateError } from "@quorate/calls";
 import { copyDataDirectory } from "@quorate/testkit/cleanup";
 import { type JsonMachine, Node, type StateChange, type StateChangeEvent } from "../entries/node.ts";
 
@@ -120,6 +122,19 @@ test("a higher version without migrate keeps the state, and needs no call to tak
   await node.start();
   const { changes, read } = await event;
   assert.deepEqual([changes, read()], [[{ type: "reset" }], { n: 10 }]);
+});
+
+test("a read that waits for a migration ends when the node stops", async (t) => {
+  const first = await start(t, "stopped", adding(10));
+  await first.execute(null);
+  await first.node.close();
+  // The new state takes many pieces, so that the migration has usually not ended when the node stops.
+  const migrate = () => ({ n: 0, padding: "x".repeat(20 << 20) });
+  const { read, node } = await start(t, "stopped", { ...adding(1), version: 2, migrate });
+  const waiting = read(({ n }) => n).catch((error: QuorateError) => assert.equal(error.code, "closed"));
+  await delay(20);
+  await node.close({ timeoutMs: 0 });
+  await waiting;
 });
 
 test("a migration that fails changes nothing, so the old code can return", async (t) => {

@@ -77,9 +77,8 @@ test("this release writes the same entries as the stored ones, apart from their 
   );
 });
 
-test("an entry or a snapshot of another format is refused", async () => {
+test("a snapshot of another format is refused", async () => {
   const machine = new EditMachine(() => {});
-  assert.throws(() => machine.apply('{"format":2}'), /has format 2/);
   await assert.rejects(
     machine.restore([Buffer.from(textOf(machine).replace('"format",0,1', '"format",0,2'))]),
     /has format 2/,
