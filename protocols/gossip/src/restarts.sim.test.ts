@@ -1,4 +1,7 @@
-/** Seeds that restart without a snapshot: they find their cluster again (gossip-G49), and get no old events (gossip-G51). */
+/**
+ * Members that restart find their cluster again (gossip-G49), get no old events (gossip-G50, gossip-G51), and are heard by the
+ * others (gossip-G52).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,16 +16,22 @@ import { lan } from "./swim/config.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 12);
 const NODES = ["a", "b", "c", "d", "e"];
+const NOTHING = new Uint8Array(0);
+/** With these settings, a cluster's first three events and queries push the times of a restarted member out of the window. */
+const SMALL_WINDOW = { eventBuffer: 2, queryBuffer: 2 };
 
-/** Starts a cluster whose members do what a `SerfAgent` does at its start, and lets it send three events. */
-function cluster(seed: number, seeds: readonly string[], settings: Partial<SerfConfig> = {}) {
+/** Starts a cluster whose members do what a `SerfAgent` does at its start, and lets it send three events and queries. */
+function cluster(seed: number, seeds: readonly string[], settings: Partial<SerfConfig> = {}, all = NODES) {
   const heard: string[] = [];
   const simulation = new Simulation<SerfVocabulary, Serf>({
     seed,
-    nodes: NODES,
+    nodes: all,
     create: (name) => new Serf(serfDefaults(lan({ name, wire: plainWire }), settings)),
-    latencyMs: [1, 40],
-    observer: { output: (node, output) => output.type === "userEvent" && heard.push(`${node} ${output.event.name}`) },
+    latencyMs: [1, seed % 2 === 0 ? 40 : 2],
+    onOutput(node, output) {
+      if (output.type === "userEvent") heard.push(`${node} ${output.event.name}`);
+      if (output.type === "query") heard.push(`${node} ${output.query.name}?`);
+    },
   });
   const ask = (node: string, request: SerfRequest): void => void simulation.request(node, request, () => {});
   const run = (ms: number): void => {
@@ -40,20 +49,74 @@ function cluster(seed: number, seeds: readonly string[], settings: Partial<SerfC
     if (how === "leave") run(5000);
     for (const node of nodes) simulation.crash(node);
   };
-  const send = (name: string): void =>
-    ask("e", { type: "userEvent", name, payload: new Uint8Array(0), coalesce: false });
+  const send = (name: string, from = "e"): void => {
+    ask(from, { type: "userEvent", name, payload: NOTHING, coalesce: false });
+    ask(from, { type: "query", name, payload: NOTHING, filters: [], ack: false, relayFactor: 0, timeoutMs: undefined });
+  };
   const alive = (node: string): string =>
     (simulation.process(node)?.memberList() ?? [])
       .flatMap(({ name, status }) => (status === "alive" ? [name] : []))
       .toSorted()
       .join("");
-  start(...NODES);
+  start(...all);
   run(10_000);
   for (const name of ["v1", "v2", "v3"]) send(name);
   run(20_000);
   heard.length = 0;
-  return { heard, ask, run, start, stop, send, alive };
+  return { simulation, heard, ask, run, start, stop, send, alive };
 }
+
+/** What `nodes` hear if the event and the query with this name reach each of them once. */
+function everywhere(name: string, nodes: readonly string[]): readonly string[] {
+  return nodes.flatMap((node) => [`${node} ${name}`, `${node} ${name}?`]);
+}
+
+/** Restarts the first members of a cluster, among them its seeds, in several ways. Yields each cluster once its lists are full. */
+function* batchRestarts(seed: number) {
+  for (const [seedCount, batchSize, size] of [
+    [1, 2, 5],
+    [2, 4, 5],
+    [3, 3, 6],
+    [2, 4, 12],
+  ] as const) {
+    const all = "abcdefghijkl".slice(0, size).split("");
+    const batch = all.slice(0, batchSize);
+    for (const how of ["leave", "crash"] as const) {
+      for (const downMs of [500, 20_000]) {
+        const restarted = cluster(seed, all.slice(0, seedCount), SMALL_WINDOW, all);
+        const { run, start, stop, alive } = restarted;
+        const what = `${batchSize} of ${size} after a ${how} and ${downMs} ms`;
+        stop(how, ...batch);
+        run(downMs);
+        for (const node of batch) {
+          start(node);
+          run(100);
+        }
+        for (let waits = 0; all.some((node) => alive(node) !== all.join("")); waits++) {
+          assert.ok(waits < 300, `the lists become full: ${what}`);
+          run(200);
+        }
+        yield { ...restarted, what, all, sender: batch[seed % batchSize]! };
+      }
+    }
+  }
+}
+
+// Now and then a member fetches the Lamport times from one that is still fetching them, and has to wait for a periodic push/pull.
+test("after at least 98 of 100 batch restarts, a member is heard as soon as the lists are full", () => {
+  const mute: string[] = [];
+  let runs = 0;
+  for (let seed = 1; seed <= 8; seed++) {
+    for (const { what, all, sender, heard, run, send } of batchRestarts(seed)) {
+      run(200);
+      send("new", sender);
+      run(5000);
+      runs++;
+      if (heard.length !== 2 * all.length) mute.push(`${what}, seed ${seed}`);
+    }
+  }
+  assert.ok(mute.length <= 0.02 * runs, mute.join("; "));
+});
 
 for (let seed = 1; seed <= SEEDS; seed++) {
   test(`seeds that restart rejoin, and hear only new events (seed ${seed})`, () => {
@@ -69,46 +132,69 @@ for (let seed = 1; seed <= SEEDS; seed++) {
           assert.deepEqual(NODES.map(alive), Array(5).fill("abcde"), what);
           send("new");
           run(5000);
-          assert.deepEqual(heard.toSorted(), ["a new", "b new", "c new", "d new", "e new"], what);
+          assert.deepEqual(heard.toSorted(), everywhere("new", NODES), what);
         }
       }
     }
   });
 
-  test(`a newcomer that joins a restarted seed first hears no old events either (seed ${seed})`, () => {
-    const { heard, run, start, stop, alive } = cluster(seed, ["a"]);
-    stop("leave", "a", "d");
-    start("a", "d");
-    run(70_000);
-    assert.equal(alive("d"), "abcde");
-    assert.deepEqual(heard, []);
+  test(`members that restart with their seeds get nothing old, and are heard (seed ${seed})`, () => {
+    for (const { what, all, sender, heard, run, send } of batchRestarts(seed)) {
+      run(120_000);
+      send("new", sender);
+      run(5000);
+      assert.deepEqual(heard.toSorted(), everywhere("new", all), what);
+    }
   });
 
-  test(`a seed that an operator has removed stays out until it joins (seed ${seed})`, () => {
-    for (const how of ["leave", "crash"] as const) {
-      for (const [prune, afterMs] of [
-        [false, 0],
-        [false, 30_000],
-        [true, 0],
-        [true, 30_000],
-      ] as const) {
-        const { ask, run, start, stop, alive } = cluster(seed, ["a"]);
-        stop(how, "a");
-        run(afterMs);
-        // Gossip may miss a member, and no push/pull repairs a pruning. So the operator tells each of them.
-        for (const node of prune ? NODES.slice(1) : ["c"]) ask(node, { type: "forceLeave", node: "a", prune });
-        run(60_000);
-        start("a");
-        run(120_000);
-        assert.deepEqual([alive("a"), alive("b")], ["a", "bcde"], `${how}, prune ${prune}, after ${afterMs} ms`);
-        ask("a", { type: "join", addresses: ["b"], replay: false });
-        run(10_000);
-        stop("leave", "a");
-        start("a");
-        run(30_000);
-        assert.equal(alive("a"), "abcde", "it is a seed again");
-      }
-    }
+  test(`a seed returns although another seed stays away (seed ${seed})`, () => {
+    const { run, start, stop, alive } = cluster(seed, ["a", "b"]);
+    stop("leave", "a", "b");
+    start("b");
+    run(70_000);
+    assert.equal(alive("b"), "bcde");
+  });
+
+  test(`a seed that is killed while it leaves returns (seed ${seed})`, () => {
+    const { ask, run, start, stop, alive } = cluster(seed, ["a"]);
+    ask("a", { type: "leave" });
+    run(250);
+    stop("crash", "a");
+    run(30_000);
+    start("a");
+    run(70_000);
+    assert.equal(alive("a"), "abcde");
+  });
+
+  test(`what a lone member has sent does not reach a seed that starts much later (seed ${seed})`, () => {
+    const { heard, run, start, stop, send, alive } = cluster(seed, ["a"], {}, ["a", "e"]);
+    stop("leave", "a");
+    send("alone");
+    run(45_000);
+    start("a");
+    run(70_000);
+    assert.equal(alive("a"), "ae");
+    assert.deepEqual(heard, everywhere("alone", ["e"]));
+  });
+
+  test(`a member with a snapshot gets exactly the event that it has missed (seed ${seed})`, () => {
+    const { simulation, heard, run, stop, send } = cluster(seed, ["a"], { snapshot: true });
+    stop("crash", "b");
+    send("missed");
+    run(60_000);
+    heard.length = 0;
+    simulation.start("b");
+    run(70_000);
+    assert.deepEqual(heard, ["b missed"]);
+  });
+
+  test(`a join with replay delivers the past events, once (seed ${seed})`, () => {
+    const { simulation, heard, ask, run, stop } = cluster(seed, ["a"]);
+    stop("leave", "b");
+    simulation.start("b");
+    ask("b", { type: "join", addresses: ["a", "c"], replay: true });
+    run(70_000);
+    assert.deepEqual(heard.toSorted(), ["b v1", "b v2", "b v3"]);
   });
 
   test(`a seed whose snapshot says that it has left returns only with rejoinAfterLeave (seed ${seed})`, () => {

@@ -52,7 +52,7 @@ function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   const admission: SerfConfig["admission"] = cluster === undefined ? { type: "any" } : { type: "tagged", tags };
   // The cast is safe because the loop above does not change the type of any field.
   const base = swim as unknown as ReturnType<typeof lan>;
-  return new Serf(serfDefaults(base, { coordinates: false, tags, admission }));
+  return new Serf(serfDefaults(base, { coordinates: false, tags, admission, snapshot: settings.has("snapshot") }));
 }
 
 /** Creates the adapter that runs Serf in scripts. Each script needs its own. */

@@ -1,4 +1,4 @@
-/** Serf's user events: each is delivered once at every member, in no particular order. */
+/** Serf's user events: each is delivered at most once at every member, in no particular order. */
 
 import { type Context, type RequestId, utf8 } from "@quorate/kernel";
 
@@ -28,8 +28,6 @@ export class UserEvents {
   private readonly maxBytes: number;
   /** Counts the events queued for gossip, to give each one a unique key in the broadcast queue. */
   private count = 0;
-  /** Events from before this time are not taken from push/pulls. Gossip still delivers them, because then they are recent. */
-  private repairFloor = 0;
 
   constructor(config: SerfConfig) {
     this.maxBytes = Math.min(EVENT_BYTES_MAX, config.eventBytes);
@@ -72,14 +70,9 @@ export class UserEvents {
     return true;
   }
 
-  /**
-   * Delivers the events in a push/pull that gossip has lost.
-   * @param mayBeOld - Whether they may be from before this node's start. They are then skipped, also in later push/pulls.
-   */
-  repair(ctx: Ctx, state: SerfState, mayBeOld: boolean): void {
-    if (mayBeOld && state.eventLTime < LTIME_MAX) this.repairFloor = Math.max(this.repairFloor, state.eventLTime);
+  /** Delivers the events in a push/pull that this node has missed. They are not gossiped further. */
+  repair(ctx: Ctx, state: SerfState): void {
     for (const { ltime, events } of state.events) {
-      if (ltime < this.repairFloor) continue;
       for (const { name, payload } of events) {
         this.deliver(ctx, { type: "userEvent", ltime, name, payload, coalesce: false });
       }

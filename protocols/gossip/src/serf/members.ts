@@ -6,7 +6,7 @@
  * members for much longer than SWIM does. The methods return the changes to report to the application.
  */
 
-import type { Address, MemberRecord, Name } from "../swim/member.ts";
+import type { MemberRecord, Name } from "../swim/member.ts";
 import type { InitialMembers } from "../swim/member-table.ts";
 import type { SerfConfig } from "./config.ts";
 import { LamportClock } from "./lamport.ts";
@@ -98,8 +98,6 @@ export class MemberList {
   /** Members that have left or failed, in the order in which they did. */
   private readonly gone: Set<Name> = new Set();
   private readonly recentIntents: Map<Name, RecentIntent> = new Map();
-  /** Members that may have been in the cluster before this node: it has heard neither their join nor a push/pull that lists them. */
-  private readonly strangers: Set<Name> = new Set();
   private readonly config: SerfConfig;
 
   constructor(config: SerfConfig) {
@@ -116,16 +114,6 @@ export class MemberList {
 
   statusOf(name: Name): MemberStatus | undefined {
     return this.entries.get(name)?.status;
-  }
-
-  /** The address of a member that has left or failed. */
-  addressIfGone(name: Name): Address | undefined {
-    return this.gone.has(name) ? this.entries.get(name)?.record.address : undefined;
-  }
-
-  /** Notes that a member's join or a push/pull that lists it has arrived. Returns whether that was the first (gossip-G51). */
-  meet(name: Name): boolean {
-    return this.strangers.delete(name);
   }
 
   all(): readonly SerfMember[] {
@@ -164,7 +152,6 @@ export class MemberList {
     const recent = this.recentIntents.get(name);
     this.recentIntents.delete(name);
     this.gone.delete(name);
-    if (entry === undefined && recent === undefined && name !== this.config.name) this.strangers.add(name);
     const status = entry === undefined && recent?.type === "leave" ? "leaving" : "alive";
     const statusLTime = entry?.statusLTime ?? recent?.ltime ?? 0;
     const leaveLTime = status === "leaving" ? statusLTime : entry?.leaveLTime;
@@ -318,7 +305,6 @@ export class MemberList {
   private remove(name: Name): readonly MemberEvent[] {
     const entry = this.entries.get(name);
     this.entries.delete(name);
-    this.strangers.delete(name);
     this.gone.delete(name);
     return entry === undefined ? [] : [{ change: "reap", member: this.memberOf(entry) }];
   }

@@ -32,13 +32,13 @@ function deliveredChanges(harness: SerfHarness): readonly unknown[] {
 
 const EMPTY_STATE: SerfState = { ltime: 1, statusLTimes: [], left: [], eventLTime: 1, events: [], queryLTime: 1 };
 
-function exchange(harness: SerfHarness, state: Partial<SerfState>): void {
+function exchange(harness: SerfHarness, state: Partial<SerfState>, members: PushPull["members"] = []): void {
   const message: PushPull = {
     type: "pushPull",
     exchange: 1,
     reply: false,
     join: false,
-    members: [],
+    members,
     state: { ...EMPTY_STATE, ...state },
   };
   harness.receiveStream("b", message);
@@ -279,32 +279,47 @@ test("an event that is too long is refused", () => {
   assert.deepEqual(harness.responses.get(fits), { type: "sent", ltime: 1 });
 });
 
-test("a push/pull delivers events that gossip lost, and advances the clocks", () => {
-  const harness = serfHarness(["b"]);
-  exchange(harness, {
-    ltime: 10,
-    eventLTime: 20,
-    queryLTime: 30,
-    events: [{ ltime: 19, events: [{ name: "lost", payload: NOTHING }] }],
-  });
-  assert.equal(harness.outputsOf("userEvent").length, 1);
-  assert.deepEqual(harness.node.clockTimes, [10, 20, 30]);
+test("a push/pull advances the clocks, and delivers the events that gossip lost only to a node with a snapshot", () => {
+  for (const snapshot of [false, true]) {
+    const harness = serfHarness(["b"], { snapshot });
+    exchange(harness, {
+      ltime: 10,
+      eventLTime: 20,
+      queryLTime: 30,
+      events: [{ ltime: 19, events: [{ name: "lost", payload: NOTHING }] }],
+    });
+    assert.equal(harness.outputsOf("userEvent").length, snapshot ? 1 : 0);
+    assert.deepEqual(harness.node.clockTimes, [10, 20, 30]);
+    receiveUser(harness, event(19, "lost"));
+    assert.equal(harness.outputsOf("userEvent").length, 1, "gossip delivers it, unless the push/pull has");
+  }
 });
 
-test("a push/pull with a member that may be older than this node delivers no past events, but gossip does", () => {
-  const harness = serfHarness(["old", "new"]);
-  receiveUser(harness, { type: "join", ltime: 2, node: "new" });
-  const repair = (member: string, ...ltimes: readonly number[]): void => {
-    const events = ltimes.map((ltime) => ({ ltime, events: [{ name: "e", payload: NOTHING }] }));
-    exchange(harness, { statusLTimes: [[member, 0]], eventLTime: Math.max(...ltimes) + 1, events });
-  };
-  repair("new", 1);
-  repair("old", 2, 3);
-  receiveUser(harness, event(3, "e"));
-  repair("old", 2, 3, 4);
+test("a node in a small group exchanges states with the sender of a packet that adds a member", () => {
+  for (const [size, member, expected] of [
+    [2, "new", ["pushPull m0"]],
+    [32, "new", ["pushPull m0"]],
+    [33, "new", []],
+    [2, "m0", []],
+  ] as const) {
+    const harness = serfHarness(Array.from({ length: size - 1 }, (_, i) => `m${i}`));
+    harness.receive("m0", aliveMessage(member, 2));
+    assert.deepEqual(
+      harness.streams().map(({ to, message }) => `${message.type} ${to}`),
+      expected,
+    );
+  }
+});
+
+test("a newcomer whose name is taken asks once, with the cluster's time for queries", () => {
+  const harness = serfHarness(["b"]);
+  const twin = { ...harness.member("a")!, address: "twin" };
+  exchange(harness, { queryLTime: 600 }, [twin]);
+  exchange(harness, { queryLTime: 600 }, [twin]);
+  harness.fire("gossip");
   assert.deepEqual(
-    harness.outputsOf("userEvent").map((output) => output.event.ltime),
-    [1, 3, 4],
+    userMessages(harness).flatMap((message) => (message.type === "query" ? [message.ltime] : [])),
+    [600],
   );
 });
 

@@ -45,10 +45,15 @@ import type {
   SerfVocabulary,
 } from "./vocabulary.ts";
 import { isQueryTimer, type OpenQuery, Queries, queryKey, sendMessage } from "./queries.ts";
-import { Seeds } from "./seeds.ts";
 import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
 
 type Ctx = Context<SerfVocabulary>;
+
+/**
+ * A node that lists more present members than this fetches no Lamport times (gossip-G52). In a large cluster, a push/pull at
+ * every member for every join would cost too much.
+ */
+const GROUP_MAX = 32;
 
 /**
  * A Serf node: SWIM membership plus tags, user events and queries.
@@ -63,10 +68,11 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private readonly queries: Queries;
   private readonly coordinates: Coordinates = new Coordinates();
   private readonly snapshot: Snapshot = new Snapshot();
-  private readonly seeds: Seeds = new Seeds();
 
-  /** Whether this node has found another node with its name, and is still asking the cluster which of them owns it. */
-  private resolvingConflict = false;
+  /** The addresses at which the operator says that the cluster can be found. */
+  private seeds: readonly Address[] = [];
+  /** Whether another node claims this node's name, and whether this node is already asking the cluster who owns it. */
+  private conflict: "none" | "noticed" | "asked" = "none";
   /** Leave requests that are waiting for the leave intent to be gossiped. */
   private leaveRequests: RequestId[] = [];
 
@@ -116,7 +122,16 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   onMessage(ctx: Ctx, from: Address, message: Message): void {
+    const { members } = this.swim;
+    const before = members.present;
     this.swim.onMessage(this.inner(ctx), from, message);
+    // Gossip brings members, but not their Lamport times. If they are the cluster from before this node's restart, they would
+    // drop its events and queries as old. So fetch the times from the node that has told of them (gossip-G52).
+    if (message.type === "packet" && members.present > before && before <= GROUP_MAX) {
+      this.swim.pushPull(this.inner(ctx), { address: from, purpose: "repair" });
+    }
+    // The query waits until the whole message is merged, because the members would drop one with an old Lamport time.
+    if (this.conflict === "noticed") this.askWhoOwnsName(ctx);
     if (message.type === "streamPing" || message.type === "streamAck") this.onSeedPing(ctx, from, message);
   }
 
@@ -148,10 +163,17 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       default:
         if (isQueryTimer(timer)) return this.endQuery(ctx, timer.slice("query:".length));
         this.swim.onTimer(this.inner(ctx), timer);
-        if (timer === "gossip" && !this.swim.states.broadcasts.intents.has(this.name)) {
-          this.leave(ctx);
-        }
+        if (timer === "gossip") this.afterGossip(ctx);
     }
+  }
+
+  private afterGossip(ctx: Ctx): void {
+    const { intents, events, queries } = this.swim.states.broadcasts;
+    if (!intents.has(this.name)) this.leave(ctx);
+    if (this.swim.members.present > 1 || !this.isStaying) return;
+    // Nobody is there to receive these. If they waited, a member that starts hours later would get them (gossip-G50).
+    events.prune(0);
+    queries.prune(0);
   }
 
   onRequest(ctx: Ctx, id: RequestId, request: SerfRequest): void {
@@ -161,8 +183,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         return this.swim.onRequest(this.inner(ctx), id, { type: "setMeta", meta });
       }
       case "setSeeds":
-        if (this.seeds.addresses.length === 0) ctx.setTimer("seeds", this.config.probeIntervalMs);
-        this.seeds.addresses = request.addresses;
+        if (this.seeds.length === 0) ctx.setTimer("seeds", this.config.probeIntervalMs);
+        this.seeds = request.addresses;
         return ctx.replyEagerly(id, { type: "done" });
       case "userEvent":
         return this.events.onRequest(ctx, this.swim, id, request);
@@ -225,7 +247,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       case "member":
         return this.publish(ctx, this.members.onChange(output.change, output.member, ctx.now));
       case "conflict":
-        return this.onConflict(ctx, output.member.name);
+        if (output.member.name === this.name && this.conflict === "none") this.conflict = "noticed";
+        return;
       case "user":
         return this.onSerfMessage(ctx, output.body);
       case "state":
@@ -275,9 +298,6 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         ctx.note({ type: "reaped", node: name });
       }
       if (event.change === "join") this.write(ctx, { type: "alive", name, address });
-      if (event.change === "join") this.seeds.onJoin(address);
-      // A member that counts as left without having said so to SWIM was forced to leave.
-      if (event.change === "leave" && this.swim.members.get(name)?.state !== "left") this.seeds.retire(address);
       if (event.change === "leave" || event.change === "failed") {
         this.write(ctx, { type: "notAlive", name });
       }
@@ -296,12 +316,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private onIntent(ctx: Ctx, intent: JoinIntent | LeaveIntent): boolean {
-    if (intent.type === "join") this.members.meet(intent.node);
-    // A member announces its own leave before it goes, so a later announcement is an operator's.
-    const removed = intent.type === "leave" ? this.members.addressIfGone(intent.node) : undefined;
-    const isNew = this.apply(ctx, this.members.onIntent(intent, ctx.now, this.isStaying));
-    if (isNew && removed !== undefined) this.seeds.retire(removed);
-    return isNew;
+    return this.apply(ctx, this.members.onIntent(intent, ctx.now, this.isStaying));
   }
 
   /** Gossips a join intent, which overrides any leave intent about this node that other members hold. */
@@ -343,14 +358,15 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Pings one of the seeds that this node misses, and leaves it to that seed whether it comes back (gossip-G49). The ping goes
-   * over a stream, because the ack of a packet would carry the seed's gossip. Each member of a larger cluster pings less often.
+   * Pings one of the seeds that this node misses, and leaves it to that seed whether it comes back (gossip-G49). Nobody
+   * reconnects to a member that has left, so seeds that restart and know only each other would otherwise stay apart. The ping
+   * goes over a stream, because the ack of a packet would carry the seed's gossip. Each member of a larger cluster pings less often.
    */
   private pingSeed(ctx: Ctx): void {
     const { name, probeIntervalMs, reconnectMs } = this.config;
     const present = this.members.withStatus("alive", "leaving");
     ctx.setTimer("seeds", Math.min(reconnectMs, (present.length + 1) * probeIntervalMs));
-    const missing = this.seeds.missing(present);
+    const missing = this.seeds.filter((seed) => !present.some(({ address }) => address === seed));
     if (missing.length === 0 || !this.isStaying) return;
     // No probe or exchange has the number 0, so SWIM ignores the ack.
     const ping: Message = { type: "streamPing", exchange: 0, seq: 0, node: "", source: { name, address: ctx.self } };
@@ -362,7 +378,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (!this.isStaying) return;
     const isAlone = this.members.size === 1;
     if (message.type === "streamAck") {
-      if (!isAlone || !this.seeds.addresses.includes(from)) return;
+      if (!isAlone || !this.seeds.includes(from)) return;
       return this.swim.pushPull(this.inner(ctx), { address: from, purpose: "join", replay: false });
     }
     if (message.node !== "" || message.source.address === "" || (isAlone && this.snapshot.hasLeft)) return;
@@ -418,9 +434,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     this.events.clock.witness(state.eventLTime - 1);
     this.queries.clock.witness(state.queryLTime - 1);
     const left = new Set(state.left);
-    let hasStrangers = false;
     for (const [node, ltime] of state.statusLTimes) {
-      if (this.members.meet(node)) hasStrangers = true;
       const hasLeft = left.has(node);
       this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
       // If this member is one from the snapshot file that this node is still trying to reach, stop trying. The cluster
@@ -428,8 +442,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (replay === false) this.events.ignoreBefore(state.eventLTime);
-    // Members that are new to this node may bring events that it has delivered before a restart (gossip-G51).
-    this.events.repair(ctx, state, hasStrangers && replay !== true && !this.snapshot.isRecovered);
+    // Without a snapshot, a node cannot tell an event that it has missed from one that it delivered before a restart (gossip-G51).
+    if (this.config.snapshot || replay === true) this.events.repair(ctx, state);
   }
 
   // Internal queries: keyring operations, and name conflicts, which a majority of the members decides (gossip-G55).
@@ -469,14 +483,11 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (refusal !== undefined) refuse(ctx, id, refusal);
   }
 
-  /**
-   * Called when two addresses claim `name`. If that is this node's own name, the node asks the cluster which address
-   * owns it.
-   */
-  private onConflict(ctx: Ctx, name: Name): void {
-    if (name !== this.name || !this.config.resolveConflicts || this.resolvingConflict) return;
-    const query = internalQuery("conflict", utf8(name));
-    this.resolvingConflict = this.sendQuery(ctx, query, { type: "conflict" }) === undefined;
+  /** Asks the cluster which of two addresses owns this node's name. */
+  private askWhoOwnsName(ctx: Ctx): void {
+    const query = internalQuery("conflict", utf8(this.name));
+    const isSent = this.config.resolveConflicts && this.sendQuery(ctx, query, { type: "conflict" }) === undefined;
+    this.conflict = isSent ? "asked" : "none";
   }
 
   private endQuery(ctx: Ctx, key: string | undefined): void {
@@ -485,7 +496,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     const { purpose, responses } = query;
     const { wire } = this.config;
     if (purpose.type === "conflict") {
-      this.resolvingConflict = false;
+      this.conflict = "none";
       const by = nameOwner(wire, ctx.self, responses.values());
       if (by !== undefined) ctx.outputEagerly({ type: "nameTaken", by });
     }
@@ -498,7 +509,6 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   // Snapshot.
 
   recover(record: SerfRecord): void {
-    this.snapshot.isRecovered = true;
     switch (record.type) {
       case "clock":
         return this.members.clock.witness(record.ltime);

@@ -27,8 +27,6 @@ export class Snapshot {
   private reconnectsSince: number | undefined;
   private written: ClockTimes = [1, 1, 1];
   private count = 0;
-  /** Whether the node has started from a snapshot file, which tells it which events it has delivered before. */
-  isRecovered = false;
   /** Whether the file says that the node has left its cluster, and is not to rejoin it by itself. */
   hasLeft = false;
 

@@ -98,7 +98,8 @@ export class SerfAgent {
 
   /**
    * Opens the agent's port, and joins the cluster of its `seeds`. It resolves when it has the member list of one of them, or when
-   * each has failed once. In that case it logs a warning, starts alone, and keeps trying. Events from before the join are not delivered.
+   * each has failed once. In that case it logs a warning, starts alone, and keeps trying. Events from before the join are not delivered,
+   * unless they are still spreading.
    * @throws TypeError or RangeError for a wrong option. QuorateError `address` if the port is in use, `cancelled`, or `unavailable` if you
    *   have set a `timeoutMs` and it has passed. The port is then free again.
    * @example
@@ -148,7 +149,7 @@ export class SerfAgent {
 
   /**
    * Broadcasts an event to all members, including this one, and resolves once it is queued for gossip. Each member receives it
-   * at most once. Events can arrive in any order, and some are lost in a burst, or while a member is cut off.
+   * at most once. Events can arrive in any order, and some are lost in a burst, and a member that is cut off does not get them later.
    * @param payload - Together with the name, it may have 512 bytes.
    * @throws RangeError if the event is too large, or QuorateError `closed`.
    * @example

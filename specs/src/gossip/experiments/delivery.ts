@@ -45,7 +45,8 @@ export function measureDelivery(run: DeliveryRun): DeliveryResult {
     nodes: names,
     latencyMs: [1, 3],
     lossPermille: run.lossPermille,
-    create: (name) => new Serf(serfDefaults(lan({ name, wire: plainWire }))),
+    // Only a node with a snapshot takes missed events from push/pulls.
+    create: (name) => new Serf(serfDefaults(lan({ name, wire: plainWire }), { snapshot: true })),
     onOutput: (node, output) => {
       if (output.type !== "userEvent") return;
       const times = delivered.get(output.event.name) ?? new Map<string, number>();
