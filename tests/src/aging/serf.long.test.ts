@@ -18,17 +18,21 @@ test("Serf does not grow", async (t) => {
     const seeds = agents.map(({ address }) => address);
     agents.push(await SerfAgent.start({ name, listen: "127.0.0.1:0", seeds, profile: "local" }));
   }
-  let heard = 0;
+  const missing = new Set<string>();
   for (const agent of agents) agent.onQuery("load", () => "1");
-  agents[1]!.onEvent("deploy", () => heard++);
+  agents[1]!.onEvent("deploy", ({ text }) => missing.delete(text));
   const used: number[] = [];
   for (let period = 0; period < PERIODS; period++) {
-    const messages = Array.from({ length: MESSAGES }, async (_, i) => {
-      await agents[0]!.event("deploy", `${period}-${i}`);
-      await agents[0]!.query("load", `${period}-${i}`, { collectMs: 1500 });
+    for (let i = 0; i < MESSAGES; i++) missing.add(`${period}-${i}`);
+    // In such a burst, gossip now and then misses a member, and an agent without a snapshot does not catch up. So send those again.
+    await until("the events have arrived", async () => {
+      const messages = [...missing].map(async (text) => {
+        await agents[0]!.event("deploy", text);
+        await agents[0]!.query("load", text, { collectMs: 1500 });
+      });
+      await Promise.all(messages);
+      return missing.size === 0;
     });
-    await Promise.all(messages);
-    await until("the events have arrived", () => heard === (period + 1) * MESSAGES);
     used.push(usedBytes());
   }
   // An agent keeps up to 1,024 queries that it has not answered, so the comparison begins after that many.

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { resolver } from "@quorate/net";
 import { until } from "@quorate/testkit/wait";
 
 import { run } from "../service-harness.fixture.ts";
@@ -17,13 +16,4 @@ test("an agent that leaves accepts neither new tags nor a join", async (t) => {
   await until("a lists b as left", () =>
     a.service.agent.members().some(({ name, status }) => name === "b" && status === "left"),
   );
-});
-
-test("an agent joins a seed whose name resolves only later", async (t) => {
-  const [a, b] = [await run(t, "a"), await run(t, "b")];
-  const [host, port] = a.address.split(":") as [string, string];
-  const lookUp = t.mock.method(resolver, "addressesOf", async () => [host]);
-  lookUp.mock.mockImplementationOnce(() => Promise.reject(new Error("ENOTFOUND")));
-  await b.service.agent.keepSeeds([`seed.test:${port}`]);
-  await until("b has joined", () => b.service.agent.members().length === 2);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, test } from "node:test";
 
+import { resolver } from "@quorate/net";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
@@ -121,4 +122,18 @@ void describe("a SerfAgent", { concurrency: true }, () => {
     await assert.rejects(twin.event("x"), errors[0]);
     await twin.close();
   });
+});
+
+test("a SerfAgent joins a seed whose name resolves only later", async (t) => {
+  const a = await start(t, "a");
+  const addressesOf = resolver.addressesOf.bind(resolver);
+  // The first two look-ups are those of the agent's start.
+  let failures = 2;
+  t.mock.method(resolver, "addressesOf", async (host: string) => {
+    if (host === "localhost" && failures-- > 0) throw new Error("ENOTFOUND");
+    return addressesOf(host);
+  });
+  const b = await start(t, "b", { seeds: [a.address.replace("127.0.0.1", "localhost")] });
+  assert.match(b.problems.join(), /ENOTFOUND/);
+  await until("b has joined", () => listed(b) === "a alive, b alive");
 });
