@@ -169,6 +169,29 @@ test("an unhandled rejection can count as a crash, but an uncaught exception sti
   assert.doesNotMatch(message, /unhandledRejections/);
 });
 
+async function rejectUnheard(): Promise<void> {
+  void Promise.reject(new Error("unheard"));
+  await sleep(10);
+}
+
+test("the report of an unhandled rejection offers its option for a host's function, but not for the test's", async () => {
+  const ofHost = await failureOf(CALM, async ({ hosts }) => void (await hosts(1, rejectUnheard)));
+  assert.match(ofHost.message, /An unhandled rejection: Error: unheard[^]*unhandledRejections/);
+  const ofTest = await failureOf(CALM, rejectUnheard);
+  assert.match(ofTest.message, /An unhandled rejection: Error: unheard/);
+  assert.doesNotMatch(ofTest.message, /unhandledRejections/);
+});
+
+test("a host that the test crashes while it waits for its restart stays down", () =>
+  simulate(CALM, async ({ host }) => {
+    let starts = 0;
+    const server = host("server", () => (starts++, rejectUnheard()), { unhandledRejections: "crash" });
+    await sleep(500);
+    server.crash();
+    await sleep(5000);
+    assert.equal(starts, 1);
+  }));
+
 test("a wrong value of unhandledRejections is refused", async () => {
   const options = { unhandledRejections: "ignore" as "crash" };
   const { message } = await failureOf(CALM, ({ hosts }) => hosts(1, () => {}, options));

@@ -86,9 +86,11 @@ export function crashWithRejection(process: AppProcess, error: unknown): void {
 function restart(process: AppProcess, text: string, about?: "fault"): void {
   const { world, name, tcp } = process;
   stop(process, text, about);
+  const crash = world.testCrashes.get(name);
   world.after(RESTART_MS, () => {
-    // The test may have restarted the host in the meantime.
-    if (tcpOf(world, name) === tcp) world.perform({ type: "start", node: name });
+    // In the meantime, the test may have restarted the host, or crashed it in order to keep it down.
+    if (tcpOf(world, name) === tcp && world.testCrashes.get(name) === crash)
+      world.perform({ type: "start", node: name });
   });
 }
 

@@ -81,6 +81,8 @@ export class World {
   leader: () => NodeId | undefined = () => undefined;
   /** Called after each step in which a host has run the user's code. Steps are counted from the host's last start. */
   onHostStep: (host: NodeId, step: number) => void = () => {};
+  /** The latest crash of each node that the test itself has asked for. */
+  readonly testCrashes: Map<NodeId, FaultAction> = new Map();
   /** Called when the test itself crashes, starts, pauses or resumes a node. */
   onTestAction: (node: NodeId) => void = () => {};
 
@@ -190,6 +192,7 @@ export class World {
   act(action: FaultAction): void {
     this.disturbedUntilMs = Infinity;
     if ("node" in action) this.onTestAction(action.node);
+    if (action.type === "crash") this.testCrashes.set(action.node, action);
     if (action.type === "heal") this.testCuts = [];
     if (action.type === "sever" || action.type === "mend" || action.type === "partition") this.testCuts.push(action);
     this.perform(action);

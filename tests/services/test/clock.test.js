@@ -174,3 +174,19 @@ test("a missing right or a wrong value gets a clear error", async (t) => {
   });
   await assert.rejects(start({ url, clock: true }), /must be "real" or "virtual"/);
 });
+
+test("the replaced functions keep their volatility, on which query plans depend", () =>
+  run(async ({ postgres }) => {
+    const pairs = "pg_proc ours JOIN pg_proc theirs ON theirs.proname = 'quorate_real_' || ours.proname";
+    const differing = `SELECT ours.proname FROM ${pairs} WHERE ours.provolatile <> theirs.provolatile`;
+    assert.deepEqual(await postgres.query(differing), []);
+  }));
+
+test("a child table keeps its own default", () => {
+  const setup = `CREATE TABLE parent (at timestamptz);
+    CREATE TABLE child (at timestamptz DEFAULT 'epoch') INHERITS (parent);
+    ALTER TABLE ONLY parent ALTER at SET DEFAULT CURRENT_TIMESTAMP`;
+  return run(async ({ postgres }) => {
+    assert.deepEqual(await postgres.query("INSERT INTO child DEFAULT VALUES RETURNING at"), [{ at: new Date(0) }]);
+  }, setup);
+});

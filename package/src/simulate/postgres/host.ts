@@ -190,7 +190,9 @@ class PostgresHost {
       if (isQuiet && (busy.length === 1 || answer === before)) return setImmediate(blockers);
       before = answer;
     }
-    throw new Error(`PostgreSQL has not answered a statement within ${STATEMENT_MS} ms of real time`);
+    throw new Error(
+      `PostgreSQL has not answered a statement within ${STATEMENT_MS} ms of real time. Virtual time stands still while a statement runs, so a function that loops with pg_sleep until the clock has moved, such as a long poll, never returns.`,
+    );
   }
 
   private async blockers(name: "blockers" | "holders", pids: readonly number[]): Promise<Blockers> {
