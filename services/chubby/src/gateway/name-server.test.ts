@@ -32,6 +32,9 @@ test("files in /dns answer DNS queries", async (t) => {
   assert.deepEqual(await resolver.resolve6("DB.example"), ["fd00::1"]);
   assert.deepEqual((await resolver.resolve4("web.example")).toSorted(), ["10.0.0.2", "10.0.0.3"]);
   assert.deepEqual((await resolver.resolveTxt("web.example")).flat().length, 2);
+  const forms = ["2001:db8::10:5", "fd00::1", "fd00::a", "2001:db8:4a3:6901:8c1e:77ab:90d2:4410", "[fd00::2]"];
+  create(6, "/dns/six.example", forms.join("\n"));
+  assert.deepEqual((await resolver.resolve6("six.example")).toSorted(), forms.with(4, "fd00::2").toSorted());
   await assert.rejects(resolver.resolve4("other.example"), { code: "ENOTFOUND" });
   const many = Array.from({ length: 10_000 }, (_, i) => `10.0.${i >> 8}.${i & 255}`);
   create(4, "/dns/many.example", many.join("\n"));

@@ -89,7 +89,8 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
   const lines = linesOf(cell, name.toLowerCase());
   if (lines === undefined) return encode({ ...common, flags: AUTHORITATIVE_ANSWER | NO_SUCH_NAME });
   const found = lines.flatMap((line): Answer[] => {
-    const [, host = line] = /^\[?(.*?)\]?:\d+$/.exec(line) ?? [];
+    // An IPv6 address has a port only if it is in brackets. Otherwise its last group would be taken for one.
+    const [, host = line] = /^\[(.*)\](?::\d+)?$/.exec(line) ?? /^([^:]*):\d+$/.exec(line) ?? [];
     const about = { name, ttl: TTL } as const;
     if (type === "A" && isIPv4(host)) return [{ ...about, type, data: host }];
     if (type === "AAAA" && isIPv6(host)) return [{ ...about, type, data: host }];
