@@ -54,8 +54,13 @@ export class Quota {
    * only later ones are rejected.
    */
   get exceeded(): boolean {
+    return this.isExceededBy(0);
+  }
+
+  /** Whether the total exceeds a limit by more than `marginBytes`. A heap that is nearly full allows no margin. */
+  isExceededBy(marginBytes: number): boolean {
     const room = Math.min(this.bytes - this.usedBytes, this.maxMemoryBytes - this.memoryBytes);
-    return this.reserved > room || heapBudget.isExceeded;
+    return this.reserved > room + marginBytes || heapBudget.isExceeded;
   }
 
   /** Returns the state's sizes and limits for the node's status report. */

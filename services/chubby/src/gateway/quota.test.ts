@@ -4,7 +4,8 @@ import { test, type TestContext } from "node:test";
 
 import { WebSocket } from "ws";
 
-import { SETTINGS, startCell } from "../cell.fixture.ts";
+import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
+import { Chubby } from "../client/chubby.ts";
 
 const quotaBytes = 1 << 20;
 /** No session expires during a test. */
@@ -63,10 +64,10 @@ test(
     for (let sequence = 1; sequence <= 5; sequence++) {
       void writer.call("set", { handle: 1, sequence, contents });
     }
-    assert.equal(await writer.call("open", { handle: 2, path: "/a" }), FULL);
+    assert.equal(await writer.call("open", { handle: 2, path: "/b", create: "may" }), FULL);
     writer.socket.close();
     await once(writer.socket, "close");
-    const probe = (): Promise<number> => other.call("open", { handle: 1, path: "/a" });
+    const probe = (): Promise<number> => other.call("open", { handle: 1, path: "/b", create: "may" });
     assert.equal(await probe(), FULL);
     await reader.call("end", {});
     // The five writes overwrite each other, so the quota has room again once they are done.
@@ -75,3 +76,18 @@ test(
     assert.equal(status, 200);
   },
 );
+
+test("a new client can read, lock and empty a full cell", async (t) => {
+  const endpoints = [await startCell(t, { quotaBytes, settings })];
+  const [writer, cleaner] = [new Chubby({ endpoints, settings }), new Chubby({ endpoints, settings })];
+  for (const client of [writer, cleaner]) closeFirst(t, client);
+  const large = new Uint8Array(240_000);
+  for (let i = 0; i < 5; i++) await writer.open(`/${i}`, { create: "must", contents: large });
+  await assert.rejects(cleaner.open("/new", { create: "may" }), { reason: "quota" });
+  assert.equal((await cleaner.read("/0"))?.contents.length, large.length);
+  await cleaner.lock("/1");
+  const file = await cleaner.open("/0");
+  await assert.rejects(file.write("x"), { reason: "quota" });
+  await file.delete();
+  await cleaner.open("/new", { create: "may" });
+});

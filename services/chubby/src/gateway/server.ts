@@ -61,6 +61,11 @@ const TICK_MS = 200;
 export const CELL_BYTES: number = Math.min(2 ** 30, Math.floor(getHeapStatistics().heap_size_limit / 4));
 /** The calls that can make the cell grow, and are therefore refused once the quota is exceeded. */
 const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
+/**
+ * How far new sessions, and handles of existing files, may exceed the quota. A client needs both to delete a file, so
+ * without this margin a full cell could never be emptied.
+ */
+const MARGIN_BYTES = 16 << 20;
 /** Bytes of the quota to reserve for a pending `open`, which may add a handle and a file. */
 const OPEN_BYTES = 2000;
 
@@ -151,9 +156,14 @@ export class ChubbyServer {
       // Keep serving KeepAlives during a shutdown. A running write may be waiting for clients to invalidate their
       // caches, and they acknowledge that in their KeepAlives.
       if (this.isDraining && call.type !== "keepAlive") return reply(responseTo({ type: "notMaster" }));
-      if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
+      if (isGrowing && this.quota.isExceededBy(this.marginOf(call))) return reply(refusal("quota", "the cell is full"));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };
+  }
+
+  private marginOf(call: Call): number {
+    const addsNoFile = call.type === "open" && this.cell.files.get(call.path) !== undefined;
+    return addsNoFile || call.type === "begin" ? MARGIN_BYTES : 0;
   }
 
   /** Handles a batch of KeepAlives from a proxy. As soon as one of them has its answer, the others are answered too. */
