@@ -142,6 +142,8 @@ export class Chubby {
   private live: LiveSession | undefined;
   /** Open files of the session, by handle. */
   private readonly files = new Map<number, OpenFile>();
+  /** The events of handles that are being opened. An event can overtake the answer to its handle's `open`. */
+  private readonly earlyEvents = new Map<number, [EventName, string][]>();
   /**
    * Files that {@link lock} has opened or is opening, by path. An entry outlives its session, until a call finds it
    * expired. If an entry in use were dropped, the next call would open a second handle and wait behind the first.
@@ -314,19 +316,28 @@ export class Chubby {
   async openHandle(handle: number, path: string, options: OpenFileOptions, limit?: Limit): Promise<OpenFile> {
     const session = await this.current(limit);
     const { onEvent, contents, signal: _signal, timeoutMs: _timeoutMs, ...rest } = options;
-    const answer = await this.callOpen(session, limit, {
+    const early: [EventName, string][] = [];
+    this.earlyEvents.set(handle, early);
+    const opening = this.callOpen(session, limit, {
       ...rest,
       session: session.name,
       handle,
       path,
       ...(contents !== undefined && { contents: base64Of(contents) }),
     });
+    let answer: JsonAnswer;
+    try {
+      answer = await opening;
+    } finally {
+      this.earlyEvents.delete(handle);
+    }
     if (answer.type !== "opened") throw new Error(`unexpected response to open: ${answer.type}`);
     // If the session has expired meanwhile, the handle is invalid already, and nothing would tell its listener.
     if (session.hasExpired) throw refusal("open", "expired", `the session expired while ${path} was opened`);
     const { isCreated, instance } = answer;
     const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);
+    for (const event of early) this.tell(handle, ...event);
     return file;
   }
 
@@ -576,6 +587,7 @@ export class Chubby {
   }
 
   private tell(handle: number, event: EventName, path: string): void {
+    this.earlyEvents.get(handle)?.push([event, path]);
     const file = this.files.get(handle);
     // An invalid handle gets no further events, not even when its session expires.
     if (event === "handleInvalid") this.files.delete(handle);

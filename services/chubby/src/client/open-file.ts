@@ -94,7 +94,6 @@ export class OpenFile {
    * `take` knows that the answer may be outdated.
    */
   private losses = 0;
-  private isPoisoned = false;
   /** The changes through this handle that are in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
   /** Number of calls that are waiting for the lock. */
@@ -118,9 +117,9 @@ export class OpenFile {
     this.listener = listener;
   }
 
-  /** Whether the handle can still be used: it is not closed or poisoned, and its session has not expired. */
+  /** Whether the handle can still be used: it is not closed, and its session has not expired. */
   get isOpen(): boolean {
-    return !this.isPoisoned && this.closing === undefined && !this.session.hasExpired;
+    return (this.closing ?? this.closed) === undefined && !this.session.hasExpired;
   }
 
   /** Whether the handle's session has expired, which also ends its lock. */
@@ -252,15 +251,6 @@ export class OpenFile {
   }
 
   /**
-   * Makes all further calls fail, and keeps the file open, with its lock.
-   * @example
-   * lock.signal.addEventListener("abort", () => file.poison());
-   */
-  poison(): void {
-    this.isPoisoned = true;
-  }
-
-  /**
    * Closes the handle and releases its lock. An ephemeral file is deleted when its last handle is closed.
    *
    * It waits for changes that are in progress, and for the master's confirmation, for at most `timeoutMs` in all. An outage does
@@ -284,9 +274,6 @@ export class OpenFile {
    */
   closeNow(): Promise<void> {
     this.endLock();
-    // Refuse further calls from now on. Otherwise a later `acquire` could overtake the `close` request and succeed,
-    // just before the `close` releases that lock again.
-    this.poison();
     const { handle, session } = this;
     const send = () => this.calls.call("close", { session: session.name, handle });
     return (this.closed ??= this.persist(send).then(() => this.calls.onClosed(handle)));
@@ -361,11 +348,15 @@ export class OpenFile {
 
   private checkOpen(): void {
     if (this.closing !== undefined) throw new ChubbyError("closed", `${this.path} is closed`);
-    this.checkPoison();
+    this.checkHandle();
   }
 
-  private checkPoison(): void {
-    if (this.isPoisoned) throw new ChubbyError("invalidHandle", `${this.path} was closed or poisoned`);
+  /**
+   * Refuses calls once the `close` request is on its way. Otherwise a later `acquire` could overtake that request and
+   * succeed, just before the `close` releases that lock again.
+   */
+  private checkHandle(): void {
+    if (this.closed !== undefined) throw new ChubbyError("invalidHandle", `${this.path} was closed`);
   }
 
   private async giveUp(): Promise<void> {
@@ -509,7 +500,7 @@ export class OpenFile {
   }
 
   private async send(name: string, body: object, sequence: number, limit?: Limit): Promise<JsonAnswer> {
-    this.checkPoison();
+    this.checkHandle();
     const { handle, session } = this;
     return this.calls.call(name, { session: session.name, handle, sequence, ...body }, limit);
   }

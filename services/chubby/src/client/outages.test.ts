@@ -322,6 +322,89 @@ test("a lock leaves no handle behind if the answer to its open is lost for longe
   assert.equal(await other.read("/x"), undefined);
 });
 
+/** Holds back the answer to the client's next call of this name. Resolves, once it has come, to a function that lets it through. */
+function holdAnswer(t: TestContext, cell: Chubby, held: string): Promise<() => void> {
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  let isDone = false;
+  return new Promise((onHeld) => {
+    t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+      const answer = await ask(name, ...rest);
+      if (name !== held || isDone) return answer;
+      isDone = true;
+      await new Promise<void>((pass) => onHeld(pass));
+      return answer;
+    });
+  });
+}
+
+test("a watch hears of a deletion that overtakes the answer to its open", async (t) => {
+  const { cell, other } = await setUp(t);
+  const heard: string[] = [];
+  const onEvent = (event: string, path: string): void => void heard.push(`${event} ${path}`);
+  await cell.open("/later", { create: "may", onEvent });
+  const held = holdAnswer(t, cell, "open");
+  const opening = cell.open("/x", { create: "may", onEvent });
+  const pass = await held;
+  for (const path of ["/x", "/later"]) await (await other.open(path)).delete();
+  await until("the later deletion is reported", () => heard.length === 1);
+  pass();
+  await opening;
+  assert.deepEqual(heard, ["handleInvalid /later", "handleInvalid /x"]);
+});
+
+test("a grant from before a failover is not trusted", async (t) => {
+  const { cell, events, breakLock } = await setUp(t);
+  const file = await cell.open("/x", { create: "may" });
+  const held = holdAnswer(t, cell, "acquire");
+  const acquiring = file.acquire();
+  const pass = await held;
+  failOver(t, cell);
+  await until("failover", () => events.includes("failover"));
+  await breakLock("/x");
+  pass();
+  await assert.rejects(acquiring, { reason: "lockLost" });
+});
+
+test("a check that is answered late does not end a newer lock", async (t) => {
+  const { cell } = await setUp(t);
+  const file = await cell.open("/x", { create: "may" });
+  await file.acquire();
+  let answer: ((isValid: boolean) => void) | undefined;
+  const checking = file.checkLock(() => new Promise((resolve) => (answer = resolve)));
+  await file.release();
+  const newer = await file.acquire();
+  answer!(false);
+  await checking;
+  assert.ok(newer.isHeld);
+});
+
+test("a watch of a file that the client may not read outlasts a failover", async (t) => {
+  const { cell, events } = await setUp(t);
+  const heard: string[] = [];
+  const file = await cell.open("/x", { create: "may", onEvent: (event) => heard.push(event) });
+  const isDeleted = t.mock.method(file, "isDeleted", () => Promise.reject(new Error("permission")));
+  failOver(t, cell);
+  await until("failover", () => events.includes("failover"));
+  await new Promise(setImmediate);
+  assert.deepEqual([isDeleted.mock.callCount(), heard], [1, []]);
+});
+
+test("an open that is cancelled while its answer is lost leaves no handle behind", async (t) => {
+  const { cell, other } = await setUp(t);
+  const controller = new AbortController();
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+    const answer = await ask(name, ...rest);
+    if (name !== "open") return answer;
+    controller.abort();
+    throw new NodeFailure("unknown", "no answer", { stays: true });
+  });
+  await assert.rejects(cell.open("/x", { create: "may", isEphemeral: true, signal: controller.signal }));
+  await until("the file is gone", async () => (await other.read("/x")) === undefined);
+});
+
 test("a URL is refused as an endpoint", () => {
   assert.throws(() => new Chubby({ endpoints: ["chubby://127.0.0.1:7500"] }), /a host and a port/);
 });
