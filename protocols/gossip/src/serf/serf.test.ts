@@ -329,11 +329,16 @@ test("a node whose name is claimed goes on if nobody says who owns it", () => {
   assert.equal(harness.notesOf("conflict").length, 1);
   harness.runFor(10_000);
   assert.deepEqual(harness.outputsOf("nameTaken"), []);
+  // When the claim comes again, the node asks again.
+  const [, , before] = harness.node.clockTimes;
+  harness.receive("twin", aliveMessage("a", 1, { address: "twin" }));
+  assert.equal(harness.node.clockTimes[2], before + 1);
 });
 
 test("a join without replay delivers no past events", () => {
   for (const replay of [false, true]) {
-    const harness = serfHarness([]);
+    // With a snapshot, a node takes events from every push/pull, so only the join's own rule holds these back.
+    const harness = serfHarness([], { snapshot: true });
     harness.request({ type: "join", addresses: ["b"], replay });
     const [asked] = harness.streams();
     assert.ok(asked?.message.type === "pushPull");
@@ -374,7 +379,6 @@ test("a restarted node rejoins through the members in its snapshot, and its cloc
   const harness = serfHarness(["b", "c"], { snapshot: true });
   harness.receive("c", { type: "dead", node: "c", incarnation: 1, from: "c" });
   receiveUser(harness, event(41, "deploy"));
-  harness.fire("snapshot");
   const config = serfDefaults(lan({ name: "a", wire: plainWire }), { snapshot: true });
   const next = new Serf(config);
   for (const record of harness.records) next.recover(record);
@@ -387,6 +391,12 @@ test("a restarted node rejoins through the members in its snapshot, and its cloc
   );
   receiveUser(again, event(41, "deploy"));
   assert.equal(again.outputsOf("userEvent").length, 0, "an event from before the restart is not delivered again");
+});
+
+test("a node records its own event's time at once", () => {
+  const harness = serfHarness(["b"], { snapshot: true });
+  harness.request({ type: "userEvent", name: "deploy", payload: NOTHING, coalesce: false });
+  assert.deepEqual(harness.records.at(-1), { type: "eventClock", ltime: harness.node.clockTimes[1] - 1 });
 });
 
 test("a restarted node delivers the events that it has missed, and no others", () => {

@@ -45,7 +45,7 @@ import type {
   SerfVocabulary,
 } from "./vocabulary.ts";
 import { isQueryTimer, type OpenQuery, Queries, queryKey, sendMessage } from "./queries.ts";
-import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
+import { type ClockTimes, compactRecords, Snapshot, REJOIN_MS } from "./snapshot.ts";
 
 type Ctx = Context<SerfVocabulary>;
 
@@ -116,9 +116,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     this.swim.onStart(this.inner(ctx));
     ctx.setTimer("reap", this.config.reapMs);
     ctx.setTimer("reconnect", this.config.reconnectMs);
-    if (!this.config.snapshot) return;
-    ctx.setTimer("snapshot", SNAPSHOT_MS);
-    if (this.snapshot.hasPrevious) ctx.setTimer("rejoin", 0);
+    if (this.config.snapshot && this.snapshot.hasPrevious) ctx.setTimer("rejoin", 0);
   }
 
   onMessage(ctx: Ctx, from: Address, message: Message): void {
@@ -133,6 +131,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     // The query waits until the whole message is merged, because the members would drop one with an old Lamport time.
     if (this.conflict === "noticed") this.askWhoOwnsName(ctx);
     if (message.type === "streamPing" || message.type === "streamAck") this.onSeedPing(ctx, from, message);
+    this.writeClocks(ctx);
   }
 
   onUnreachable(ctx: Ctx, address: Address): void {
@@ -156,8 +155,6 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
         return this.events.coalescer.flush(ctx);
       case "rejoin":
         return this.onRejoin(ctx);
-      case "snapshot":
-        return this.onSnapshot(ctx);
       case "intent":
         return this.leave(ctx);
       default:
@@ -177,6 +174,11 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   onRequest(ctx: Ctx, id: RequestId, request: SerfRequest): void {
+    this.perform(ctx, id, request);
+    this.writeClocks(ctx);
+  }
+
+  private perform(ctx: Ctx, id: RequestId, request: SerfRequest): void {
     switch (request.type) {
       case "setTags": {
         const meta = this.config.wire.packTags(request.tags);
@@ -531,7 +533,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     // The reply has past user events too, so that this node gets those that it missed while it was down. Events that it
     // delivered before its restart are filtered out by the Lamport times in the snapshot file.
     this.reconnect(ctx, next.address);
-    ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);
+    ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : REJOIN_MS, REJOIN_MS);
   }
 
   /**
@@ -546,8 +548,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (next !== undefined) this.reconnect(ctx, next.address);
   }
 
-  private onSnapshot(ctx: Ctx): void {
-    ctx.setTimer("snapshot", SNAPSHOT_MS);
+  /** Records the clocks in the step that has advanced them, so that no stop can make this node deliver an event again. */
+  private writeClocks(ctx: Ctx): void {
+    if (!this.config.snapshot) return;
     for (const record of this.snapshot.changedClocks(this.clockTimes)) this.write(ctx, record);
   }
 

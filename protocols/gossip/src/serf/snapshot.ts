@@ -10,11 +10,8 @@ import type { SerfRecord } from "./vocabulary.ts";
 /** Serf's three clocks: times of the next intent, event and query. */
 export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime];
 
-/**
- * Interval at which the Lamport clocks are written to disk if they have changed. It is also the usual pause between two
- * attempts to rejoin.
- */
-export const SNAPSHOT_MS = 500;
+/** The usual pause between two attempts to rejoin. */
+export const REJOIN_MS = 500;
 
 export class Snapshot {
   /**

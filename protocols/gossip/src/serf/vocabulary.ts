@@ -115,7 +115,6 @@ export type SerfTimer =
   | "userQuiet"
   /** A leaving node has spent long enough gossiping its announcement that it leaves. */
   | "intent"
-  | "snapshot"
   | QueryTimer;
 
 export type SerfNote = SwimNote | { readonly type: "reaped"; readonly node: Name };
