@@ -105,7 +105,13 @@ export class Node {
       read: async (first?: CallOptions | ((state: unknown) => unknown), second?: CallOptions) => {
         const [select, options = {}] = typeof first === "function" ? [first, second] : [undefined, first ?? second];
         checkCall(options);
-        return this.serving(name)?.read(select, options) ?? this.refuse(options);
+        try {
+          return await (this.serving(name)?.read(select, options) ?? this.refuse(options));
+        } catch (error) {
+          // A stopping node fails the reads that its group has not confirmed, before the machine knows that it is closed.
+          if (error instanceof QuorateError && error.code === "unavailable") this.node.checkOpen();
+          throw error;
+        }
       },
       on: (event: string, listener, ...more: never[]) => {
         refuseOptions(more, "to remove the listener, call the function that this call returns");

@@ -137,6 +137,16 @@ test("a read that waits for a migration ends when the node stops", async (t) => 
   await waiting;
 });
 
+test("a read that is under way when the node stops either ends, or fails as closed", async (t) => {
+  for (let turns = 0; turns < 4; turns++) {
+    const { read, node } = await start(t, "reading", adding(1));
+    const reading = read().catch((error: QuorateError) => assert.equal(error.code, "closed"));
+    for (let i = 0; i < turns; i++) await new Promise(setImmediate);
+    await node.close({ timeoutMs: 0 });
+    await reading;
+  }
+});
+
 test("a migration that fails changes nothing, so the old code can return", async (t) => {
   const first = await start(t, "failed", adding(10));
   await first.execute(null);
