@@ -4,6 +4,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { storedJson } from "@quorate/testkit/stored-files";
 
 import { main } from "../main.ts";
 import { painter } from "../terminal/terminal.ts";
@@ -51,6 +52,15 @@ test("a module's failure is found, shrunk, explained by its operations, and open
   const printed = await ask("replay", trace);
   assert.equal(printed.status, 1);
   assert.match(printed.text, /request next\n +reply 1[^]*"linearizable" broke/);
+  const stored = await storedJson("trace-of-the-lab", () => ({
+    ...JSON.parse(readFileSync(trace, "utf8")),
+    title: "",
+    repeat: "quorate replay counter.mjs@1",
+  }));
+  writeFileSync(trace, JSON.stringify(stored));
+  assert.match((await ask("replay", trace)).text, /request next\n +reply 1[^]*"linearizable" broke/);
+  writeFileSync(trace, JSON.stringify({ ...stored, format: "quorate-trace-2" }));
+  assert.match((await ask("lab", trace)).text, /has the format quorate-trace-2/);
   writeFileSync(trace, readFileSync(trace).subarray(0, 100));
   assert.match((await ask("lab", trace)).text, /is not a trace/);
 });

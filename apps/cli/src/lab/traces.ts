@@ -11,9 +11,11 @@ import * as v from "valibot";
 import { CliError } from "../errors.ts";
 import { findingText, replayCommand } from "./protocols.ts";
 
+const FORMAT = "quorate-trace-1";
+
 /** Enough of a trace file's shape to tell it from other JSON, and from a file that was cut short. */
 const TRACE_FILE = v.object({
-  format: v.literal("quorate-trace-1"),
+  format: v.literal(FORMAT),
   title: v.string(),
   nodes: v.array(v.string()),
   events: v.array(v.object({ atMs: v.number(), kind: v.string(), text: v.string(), effects: v.array(v.unknown()) })),
@@ -27,12 +29,17 @@ export function isTraceFile(given: string): boolean {
 /** @throws CliError if the file is not a trace. */
 export function readTrace(file: string): TraceFile {
   const text = readFileSync(file, "utf8");
+  let format: unknown;
   try {
     const trace: TraceFile = JSON.parse(text);
+    ({ format } = trace);
     v.assert(TRACE_FILE, trace);
     return trace;
   } catch {
-    const reason = `${file} is not a trace; a failed simulate() of quorate/testing writes one and prints its path`;
+    const reason =
+      typeof format === "string" && format.startsWith("quorate-trace-") && format !== FORMAT
+        ? `${file} has the format ${format}, but this release of Quorate reads only ${FORMAT}`
+        : `${file} is not a trace; a failed simulate() of quorate/testing writes one and prints its path`;
     throw new CliError({ code: "usage", reason });
   }
 }
@@ -43,7 +50,7 @@ export function traceOf(subject: Subject, run: Run): TraceFile {
   const { finding } = play(subject, run, { spectator });
   const events = spectator.finish();
   return {
-    format: "quorate-trace-1",
+    format: FORMAT,
     title: `${subject.name}, seed ${run.seed}${run.bug === undefined ? "" : `, with the bug ${run.bug}`}`,
     nodes: subject.open(run.settings, run.bug).nodes,
     events,
