@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test, type TestContext } from "node:test";
 
+import { decode, encode, MalformedInput, text } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
 import { commitCodecs, TwoPhaseCommit } from "../entries/commit.ts";
@@ -145,4 +146,41 @@ test("the types of requests, replies and outputs follow from the process", async
   assert.equal(member.process.inDoubt.size, 0);
   // @ts-expect-error The protocol has no such request.
   void (() => member.request({ type: "launch" }));
+});
+
+test("close waits for a reply that is under way", async (t) => {
+  const process = new (class extends Counter {
+    id = 0;
+    override onRequest(ctx: Context<V>, id: number): void {
+      this.id = id;
+      ctx.setTimer("reply" as never, 100);
+    }
+    onTimer(ctx: Context<V>): void {
+      ctx.reply(this.id, 7);
+    }
+  })();
+  const member = await start(t, { process });
+  const [reply] = await Promise.all([member.request(1), member.close({ timeoutMs: 30_000 })]);
+  assert.equal(reply, 7);
+});
+
+test("notes reach onNote", async (t) => {
+  const notes: unknown[] = [];
+  const process = Object.assign(new Counter(), { onStart: (ctx: Context<V>) => ctx.note("started" as never) });
+  await start(t, { process, onNote: (note) => notes.push(note) });
+  await until("a note has come", () => notes.length > 0);
+});
+
+test("a signal cancels a start that is under way", async (t) => {
+  const controller = new AbortController();
+  const open = () => {
+    controller.abort();
+    return new Promise<void>((resolve) => setTimeout(resolve, 20));
+  };
+  const storage = Object.assign(memoryStorage(), { open });
+  await assert.rejects(start(t, { storage, signal: controller.signal }), { code: "cancelled" });
+});
+
+test("json() reports other text as a malformed message, which does not stop the member", () => {
+  assert.throws(() => decode(json(), encode(text, "{")), MalformedInput);
 });

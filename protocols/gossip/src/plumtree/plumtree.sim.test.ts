@@ -167,3 +167,19 @@ test("gossip-P3: without faults, every message arrives, although many senders ke
     assert.deepEqual(lost, [], `seed ${seed}`);
   }
 });
+
+test("the sides of a partition find each other again if each node keeps joining a random one", () => {
+  for (let seed = 0; seed < 5; seed++) {
+    const overlay = grow(6, seed);
+    const { simulation, names } = overlay;
+    const random = new Random(seed);
+    simulation.partition(names.slice(0, 3));
+    simulation.runFor(120_000);
+    simulation.heal();
+    for (let round = 0; round < 3; round++) {
+      for (const name of names) simulation.request(name, { type: "join", contact: names[random.below(6)]! }, () => {});
+      simulation.runFor(30_000);
+    }
+    assert.equal(broadcast(overlay, "n0", "after"), 6, `seed ${seed}`);
+  }
+});

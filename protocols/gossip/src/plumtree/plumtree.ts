@@ -86,7 +86,8 @@ const IDS_MAX = 512;
 const HOLDERS_MAX = 16;
 
 /**
- * Broadcast along a tree that gossip repairs. Requests: `join` with a contact, and `broadcast`.
+ * Broadcast along a tree that gossip repairs. Requests: `join` with a contact, and `broadcast`. Repeat `join` from time
+ * to time with a random member, or the sides of a partition stay apart.
  *
  * @example
  * const node = new Plumtree();

@@ -45,7 +45,8 @@ import { RelayedPings } from "./relayed-pings.ts";
 type Ctx = Context<SwimVocabulary>;
 
 /**
- * A SWIM node, which tracks the cluster's members and detects their failures.
+ * A SWIM node, which tracks the cluster's members and detects their failures. It stops talking to the members that it
+ * has declared dead, so repeat the `join` request from time to time, or the sides of a long partition stay apart.
  * @example new Swim(lan({ name: "a", wire: plainWire }));
  */
 export class Swim implements Process<SwimVocabulary>, FailureDetector {
