@@ -25,7 +25,10 @@ async function burst(t: TestContext, count: number, options: Partial<MeshOptions
   }
   await until(() => publisher.members.length === 3);
   for (let number = 0; number < count; number++) publisher.publish("news", [number, PAYLOAD]);
-  for (const receiver of receivers) await until(() => receiver.received + receiver.missed === count);
+  // The largest burst has 190 MB, which takes half a minute on a busy machine.
+  for (const receiver of receivers) {
+    await until("the burst has ended", () => receiver.received + receiver.missed === count, 300_000);
+  }
   assert.ok(receivers.every(({ isInOrder }) => isInOrder));
   return { receivers, logger };
 }
