@@ -8,7 +8,7 @@ import type { FileNode, Right } from "./records.ts";
 /** The directory of ACL files. */
 const ACL_DIRECTORY = "/acl";
 /** The principal that has all rights, so that a wrong ACL can be repaired. */
-const OPERATOR = "operator";
+export const OPERATOR = "operator";
 /** Cache of parsed ACL files. A file's record is immutable, so each version is parsed only once. */
 const parsed: WeakMap<FileNode, ReadonlySet<string>> = new WeakMap();
 

@@ -4,6 +4,8 @@ import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
+import { OPERATOR } from "@quorate/locks";
+
 import type { Caller } from "./call-port.ts";
 
 export class Identities {
@@ -48,14 +50,20 @@ export class Identities {
   }
 }
 
-/** The DNS names in a trusted certificate. */
+/** The DNS names in a trusted certificate, or its common name if it has none, like those of `quorate certs client`. */
 function namesIn(socket: Socket): readonly string[] {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return [];
   const names = socket.getPeerX509Certificate()?.subjectAltName ?? "";
   // Ignore a certificate whose list of names contains a quotation mark. Names with special characters are quoted, and
   // such a name could contain text that looks like another name.
   if (names.includes('"')) return [];
-  return names.split(", ").flatMap((each) => /^DNS:([\w.-]+)$/.exec(each)?.[1] ?? []);
+  const hosts = names.split(", ").flatMap((each) => /^DNS:([\w.-]+)$/.exec(each)?.[1] ?? []);
+  if (hosts.length > 0) return hosts;
+  // The certificate is null once the connection is closed, and `CN` is an array if the subject has several common names.
+  const certificate = socket.getPeerCertificate() as { readonly subject?: { readonly CN?: unknown } } | null;
+  const name = certificate?.subject?.CN;
+  // As on a node's other ports, only a DNS name makes a client the operator.
+  return typeof name === "string" && name !== "" && name !== OPERATOR ? [name] : [];
 }
 
 function hashOf(token: string): string {
