@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { within } from "@quorate/testkit/wait";
+import { until, within } from "@quorate/testkit/wait";
 
 import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
 import { Cells } from "./cells.ts";
@@ -73,3 +73,42 @@ for (const down of ["source", "target"]) {
     await within("the mirror stops", running);
   });
 }
+
+/** Starts two cells, and returns a client of each, with a function that starts a mirror between them. */
+async function twoCells(t: TestContext) {
+  const [from, to] = await Promise.all([startCell(t), startCell(t)]);
+  const options = { endpoints: [from], settings: SETTINGS };
+  const [source, target] = [new Chubby(options), new Chubby({ endpoints: [to], settings: SETTINGS })];
+  for (const client of [source, target]) closeFirst(t, client);
+  const errors: string[] = [];
+  const start = (path: string) => {
+    const stop = new AbortController();
+    const onError = (failed: string) => void errors.push(failed);
+    const running = new Mirror({ source: options, target, from: path, to: "/copy", onError }).run(stop.signal);
+    return () => (stop.abort(), running);
+  };
+  return { source, target, errors, start };
+}
+
+test("a file with a read ACL is mirrored only to a place that has the same one", async (t) => {
+  const { source, target, errors, start } = await twoCells(t);
+  const acl = { read: "some", write: "", change: "" };
+  for (const cell of [source, target]) await cell.open("/acl/some", { create: "must", contents: "*" });
+  for (const path of ["/config/exposed", "/config/guarded/key"]) await source.open(path, { create: "must", acl });
+  await target.open("/copy/guarded", { create: "must", isDirectory: true, acl });
+  const stop = start("/config");
+  await until("the guarded file is copied", async () => (await target.read("/copy/guarded/key")) !== undefined);
+  await until("the other one is reported", () => errors.includes("/config/exposed"));
+  await stop();
+  assert.equal(await target.read("/copy/exposed"), undefined);
+});
+
+test("a mirror of a path that has never existed leaves the target alone", async (t) => {
+  const { target, start } = await twoCells(t);
+  await target.open("/copy/kept", { create: "must" });
+  const read = t.mock.method(target, "read");
+  const stop = start("/confg");
+  await until("the path is compared a second time", () => read.mock.callCount() >= 2);
+  await stop();
+  assert.notEqual(await target.read("/copy/kept"), undefined);
+});

@@ -1,11 +1,11 @@
 /**
  * Mirrors a directory from one cell to another, and keeps the mirror current (Burrows 2006, §2.12). The source cell's
- * events tell it what has changed. The mirror is only for reading: anything that other clients write there is replaced
- * or removed.
+ * events tell it what has changed. The mirror is only for reading: what other clients write there stays until that path
+ * is next compared, and is then replaced or removed.
  */
 
 import { pause } from "@quorate/calls";
-import type { Stat } from "@quorate/locks";
+import { parentOf, type Stat } from "@quorate/locks";
 
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
@@ -36,6 +36,8 @@ export class Mirror {
   private readonly changed = new Set<string>();
   /** The source directories that are held open in order to receive their events. */
   private readonly watched = new Map<string, OpenFile>();
+  /** Whether the source has existed during this run. Until then its path may be a typo, so the target is left alone. */
+  private hasSource = false;
   private wake = (): void => {};
 
   constructor(options: MirrorOptions) {
@@ -88,11 +90,13 @@ export class Mirror {
     const place = this.placeOf(path);
     const file = await this.source.read(path, { signal });
     const old = await target.read(place, { signal });
+    if (file !== undefined) await this.checkReaders(file.stat, old?.stat, place, signal);
+    this.hasSource ||= file !== undefined;
     // The client can only subscribe to a directory. So if the mirrored path is a file or does not exist, poll it
     // instead. That is cheap, because the client's cache answers until the path changes.
     if (path === this.options.from && file?.stat.isDirectory !== true) {
       setTimeout(() => this.note(path), RETRY_MS).unref();
-      if (file !== undefined && isSame(file.stat, old?.stat)) return;
+      if (file === undefined ? !this.hasSource : isSame(file.stat, old?.stat)) return;
     }
     if (file === undefined || (old && old.stat.isDirectory !== file.stat.isDirectory)) {
       await this.remove(place, signal);
@@ -111,6 +115,15 @@ export class Mirror {
       if (!isSame(child, copy)) await this.update(child.path, signal);
     }
     for (const rest of copies.keys()) await this.remove(rest, signal);
+  }
+
+  /** ACLs are not copied, so this refuses a file that not everybody may read, unless its copy has or inherits the same ACL. */
+  private async checkReaders(file: Stat, copy: Stat | undefined, place: string, signal: AbortSignal): Promise<void> {
+    const { read } = file.acl;
+    if (read === "") return;
+    const guard = copy ?? (await this.options.target.read(parentOf(place), { signal }))?.stat;
+    if (guard?.acl.read === read) return;
+    throw new ChubbyError("permission", `it is not copied until ${place} in the target has the read ACL "${read}" too`);
   }
 
   private async write(place: string, { contents }: FileContents, signal: AbortSignal): Promise<void> {
