@@ -40,9 +40,11 @@ test("a read after another client's write is never outdated, and repeated reads 
   for (let i = 2; i < 50; i++) {
     const generation = await file.write(String(i));
     assert.equal(textOf(await reader.read("/a/b")), String(i));
-    // The second read comes from the cache, so it returns the same object.
-    const [first, second] = [await reader.read("/a/b"), await reader.read("/a/b")];
-    assert.equal(first?.contents, second?.contents);
+    await reader.read("/a/b");
+    const call = t.mock.method(reader, "call");
+    const second = await reader.read("/a/b");
+    assert.deepEqual([textOf(second), call.mock.callCount()], [String(i), 0]);
+    call.mock.restore();
     assert.equal(second?.stat.contentGeneration, generation);
   }
   await file.delete();

@@ -337,7 +337,8 @@ export class Chubby {
     const { isCreated, instance } = answer;
     const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);
-    for (const event of early) this.tell(handle, ...event);
+    // Let the caller get the handle first, because its listener may use it.
+    for (const event of early) setImmediate(() => this.tell(handle, ...event));
     return file;
   }
 
@@ -635,5 +636,6 @@ function contentsOf({
   readonly stat: Stat | undefined;
   readonly contents: Uint8Array;
 }): FileContents | undefined {
-  return stat && { stat, contents };
+  // Copy the contents, so that the caller cannot change the cache.
+  return stat && { stat, contents: Buffer.from(contents) };
 }

@@ -94,6 +94,7 @@ export class OpenFile {
    * `take` knows that the answer may be outdated.
    */
   private losses = 0;
+  private isInvalid = false;
   /** The changes through this handle that are in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
   /** Number of calls that are waiting for the lock. */
@@ -117,9 +118,9 @@ export class OpenFile {
     this.listener = listener;
   }
 
-  /** Whether the handle can still be used: it is not closed, and its session has not expired. */
+  /** Whether the handle can still be used: it is not closed, has not heard `handleInvalid`, and its session has not expired. */
   get isOpen(): boolean {
-    return (this.closing ?? this.closed) === undefined && !this.session.hasExpired;
+    return (this.closing ?? this.closed) === undefined && !this.isInvalid && !this.session.hasExpired;
   }
 
   /** Whether the handle's session has expired, which also ends its lock. */
@@ -330,6 +331,7 @@ export class OpenFile {
 
   /** @internal */
   notify(event: EventName, path: string): void {
+    if (event === "handleInvalid") this.isInvalid = true;
     if (event === "lockLost" || event === "handleInvalid") this.endLock();
     // A listener may answer `handleInvalid` by opening the file again, which would undo a `close`.
     if (event === "handleInvalid" && (this.closing ?? this.closed) !== undefined) return;

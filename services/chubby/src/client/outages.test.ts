@@ -344,13 +344,16 @@ test("a watch hears of a deletion that overtakes the answer to its open", async 
   const onEvent = (event: string, path: string): void => void heard.push(`${event} ${path}`);
   await cell.open("/later", { create: "may", onEvent });
   const held = holdAnswer(t, cell, "open");
-  const opening = cell.open("/x", { create: "may", onEvent });
+  const opening = cell.open("/x", { create: "may", interests: ["contents"], onEvent });
   const pass = await held;
+  await (await other.open("/x")).write("new");
   for (const path of ["/x", "/later"]) await (await other.open(path)).delete();
   await until("the later deletion is reported", () => heard.length === 1);
   pass();
-  await opening;
-  assert.deepEqual(heard, ["handleInvalid /later", "handleInvalid /x"]);
+  const file = await opening;
+  assert.deepEqual(heard, ["handleInvalid /later"], "the caller has the handle before its listener is called");
+  await until("the early events are reported", () => heard.length === 3);
+  assert.deepEqual([heard.slice(1), file.isOpen], [["contents /x", "handleInvalid /x"], false]);
 });
 
 test("a grant from before a failover is not trusted", async (t) => {
@@ -403,6 +406,28 @@ test("an open that is cancelled while its answer is lost leaves no handle behind
   });
   await assert.rejects(cell.open("/x", { create: "may", isEphemeral: true, signal: controller.signal }));
   await until("the file is gone", async () => (await other.read("/x")) === undefined);
+});
+
+test("a write that is queued behind a wait for the lock is not sent after the handle is closed", async (t) => {
+  const { cell, other } = await setUp(t);
+  await other.lock("/x");
+  const file = await cell.open("/x");
+  const calls = Promise.allSettled([file.acquire(), file.write("late")]);
+  await until("the client waits", async () => (await other.lockStatus("/x")).waiting === 1);
+  const send = t.mock.method(masterOf(cell), "send");
+  await file.close();
+  await calls;
+  assert.ok(send.mock.calls.every(({ arguments: [name] }) => name !== "set"));
+});
+
+test("a caller that changes what it has read does not change the cache", async (t) => {
+  const { cell } = await setUp(t);
+  await cell.open("/x", { create: "must", contents: "a" });
+  for (let i = 0; i < 3; i++) {
+    const { contents } = (await cell.read("/x"))!;
+    assert.equal(Buffer.from(contents).toString(), "a");
+    contents.fill(0);
+  }
 });
 
 test("a URL is refused as an endpoint", () => {

@@ -14,15 +14,16 @@ test("files in /dns answer DNS queries", async (t) => {
   const execute = (op: CellOp): unknown => cell.apply(encode(commandCodec, { epoch: 1, op }));
   execute({ type: "lead" });
   execute({ type: "begin", session: "a" });
-  const create = (handle: number, path: string, text: string): unknown => {
+  const create = (handle: number, path: string, text: string, acl?: OpenOp["acl"]): unknown => {
     const about = { rights: [], interests: [], lockDelayMs: 0, create: "may" } as const;
     const file = { isDirectory: false, isEphemeral: false, contents: Buffer.from(text) };
-    const op: OpenOp = { type: "open", session: "a", handle, path, principals: [], acl: undefined, ...about, ...file };
+    const op: OpenOp = { type: "open", session: "a", handle, path, principals: [], acl, ...about, ...file };
     return execute(op);
   };
   create(1, "/dns/db.example", "10.0.0.1:5432\n[fd00::1]:5432\n");
   create(2, "/dns/web.example/one", "10.0.0.2");
   create(3, "/dns/web.example/two", "10.0.0.3:80");
+  create(7, "/dns/web.example/hidden", "10.0.0.4", { read: "admins", write: "", change: "" });
   const names = new NameServer(cell);
   t.after(() => names.close());
   const { port } = await names.listen({ host: "127.0.0.1", port: 0 });
