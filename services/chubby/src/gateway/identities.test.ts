@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TLSSocket } from "node:tls";
 
-import type { Caller } from "./call-port.ts";
 import { Identities } from "./identities.ts";
 
 function namesOf(CN: unknown, subjectAltName?: string, authorized = true): readonly string[] {
@@ -11,7 +10,7 @@ function namesOf(CN: unknown, subjectAltName?: string, authorized = true): reado
     getPeerCertificate: () => ({ subject: { CN } }),
     getPeerX509Certificate: () => ({ subjectAltName }),
   });
-  return new Identities().of({ socket, authorization: undefined } as Caller);
+  return new Identities().of({ socket, authorization: undefined });
 }
 
 test("a trusted certificate proves its DNS names, or else its common name, which never makes an operator", () => {
