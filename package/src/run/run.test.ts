@@ -184,3 +184,31 @@ test("a signal cancels a start that is under way", async (t) => {
 test("json() reports other text as a malformed message, which does not stop the member", () => {
   assert.throws(() => decode(json(), encode(text, "{")), MalformedInput);
 });
+
+test("a cluster that began with one member can add another", async (t) => {
+  const [channel, storage] = [randomUUID(), memoryStorage()];
+  const first = await start(t, { storage, transport: broadcastChannelTransport(channel) });
+  await first.request(1);
+  await first.close();
+  const heard: number[] = [];
+  const sender = new (class extends Counter {
+    override onRequest(ctx: Context<V>, id: number): void {
+      ctx.send("b", this.count);
+      ctx.reply(id, 0);
+    }
+  })();
+  const receiver = Object.assign(new Counter(), {
+    onMessage: (...[, , count]: [unknown, string, number]) => heard.push(count),
+  });
+  const common = () => ({ members: ["a", "b"], transport: broadcastChannelTransport(channel) });
+  const [a] = await Promise.all([
+    start(t, { ...common(), storage, process: sender }),
+    start(t, { ...common(), name: "b", process: receiver }),
+  ]);
+  await until("b hears from a", async () => (await a.request(0), heard.includes(1)));
+});
+
+test("a request without a timeout of its own has that of run", async (t) => {
+  const member = await start(t, { timeoutMs: 20 });
+  await assert.rejects(member.request("ignore"), { code: "unavailable", message: /20 ms/ });
+});

@@ -508,8 +508,10 @@ export class Admission implements Process<AdmissionVocabulary> {
       else if (peer.report !== undefined) this.accept(peer, peer.report, fellows.includes(peer.report));
     }
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
-    // A cluster without any group never has a leader. It is at work once two members have accepted each other.
-    const isAtWork = this.groups.length === 0 && this.peers.all.some((peer) => peer.isOpen);
+    // A cluster without any group never has a leader. It is at work once two members have accepted each other, or
+    // at once if it has only one.
+    const isAtWork =
+      this.groups.length === 0 && (this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen));
     if (this.hasLeader) this.ledAtTick = this.ticks;
     const { hasServed, sightings, rosters } = this.page;
     const isCurrent = ({ diskId, state }: Sighting): boolean => {
