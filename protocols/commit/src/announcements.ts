@@ -42,6 +42,13 @@ export class Announcements {
     return true;
   }
 
+  /** Whether a participant has yet to acknowledge at least `count` outcomes. */
+  awaits(participant: NodeId, count: number): boolean {
+    return (
+      this.size >= count && [...this.all.values()].filter(({ waiting }) => waiting.has(participant)).length >= count
+    );
+  }
+
   /** Returns the records for a checkpoint. They list only the participants that have not acknowledged yet. */
   image(): readonly Record[] {
     return [...this.all].map(([tx, { outcome, waiting }]) => {

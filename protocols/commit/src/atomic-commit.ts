@@ -37,7 +37,10 @@ export type CommitResponse =
   | { readonly type: "begun"; readonly tx: TxId }
   | { readonly type: "outcome"; readonly tx: TxId; readonly outcome: Outcome }
   | { readonly type: "noted" }
-  /** The request definitely had no effect. `overloaded` means that this node has too many unfinished transactions. */
+  /**
+   * Nothing was committed. `overloaded` means that this node has too many undecided transactions, or, for `commit`, that a
+   * participant has left too many outcomes unacknowledged.
+   */
   | { readonly type: "rejected"; readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded" };
 
 /** Instructions for the node's local resource, such as its database. They may be repeated, especially after a crash. */

@@ -82,11 +82,6 @@ export abstract class CommitNode implements AtomicCommit {
     return this.config.retryMs * Math.min(1 + Math.floor(retried / RETRIES_AT_ONCE), BACKOFF_MAX);
   }
 
-  /** Number of unfinished transactions that this node coordinates. */
-  private get unfinished(): number {
-    return this.names.size + this.polls.size + this.announcements.size;
-  }
-
   get inDoubt(): ReadonlyMap<TxId, NodeId> {
     const undecided = [...this.branches].filter(([, { state }]) => isPending(state));
     return new Map(undecided.map(([tx]) => [tx, parseTxId(tx)!.coordinator]));
@@ -131,7 +126,7 @@ export abstract class CommitNode implements AtomicCommit {
     switch (request.type) {
       case "begin":
         this.names.expire(ctx.now - this.config.openMs);
-        if (this.unfinished >= this.config.maxUnfinished) {
+        if (this.names.size + this.polls.size >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
         // The new transaction's name contains this node's restart count (`epoch`). The reply waits until that count is
@@ -194,6 +189,10 @@ export abstract class CommitNode implements AtomicCommit {
       return ctx.reply(id, { type: "rejected", reason: "noParticipants" });
     }
     if (!this.names.close(tx)) return ctx.reply(id, { type: "rejected", reason: "unknown" });
+    // A participant that is down acknowledges nothing. Refuse only its own transactions, so that the others go on.
+    if (participants.some((node) => this.announcements.awaits(node, this.config.maxUnfinished))) {
+      return ctx.reply(id, { type: "rejected", reason: "overloaded" });
+    }
     const poll = new Poll(id, participants);
     this.polls.set(tx, poll);
     this.beginVoting(ctx, tx, poll);
@@ -380,7 +379,9 @@ export abstract class CommitNode implements AtomicCommit {
       if (this.isAcknowledged(outcome)) ctx.send(from, { type: "ack", tx });
       return;
     }
-    if (!isOutcome(branch.state)) this.settle(ctx, from, tx, outcome);
+    if (!isOutcome(branch.state)) return this.settle(ctx, from, tx, outcome);
+    // The decider has had to repeat itself, because the resource has not applied the outcome. It may have been down, so ask it again.
+    if ((branch.decider ?? from) === from) ctx.output({ type: "settle", tx, outcome: branch.state });
   }
 
   private settle(ctx: Ctx, decider: NodeId | undefined, tx: TxId, outcome: Outcome): void {

@@ -237,6 +237,8 @@ for (const [index, create] of PROTOCOLS.entries()) {
       });
       begin(simulation, "a", ["a", "b", "c"], new Map());
       simulation.runFor(20_000);
+      // A repeated decision would cause a `settle` too, so let none arrive.
+      simulation.partition(["b"]);
       if (hasApplied) simulation.request("b", { type: "applied", tx: "a.1.1" });
       simulation.runFor(100);
       assert.equal(settled.splice(0)[0], "aborted");
@@ -287,6 +289,43 @@ test("a coordinator with too many unfinished transactions rejects new ones, unti
   ask({ type: "begin" });
   assert.deepEqual(answers, ["begun", "begun", "overloaded", "noted", "begun"]);
 });
+
+for (const outage of ["node", "resource"]) {
+  test(`a participant whose ${outage} is down holds up only its own transactions, and only until it returns`, () => {
+    let isDown = true;
+    const simulation: Simulation<CommitVocabulary, PaxosCommit> = new Simulation({
+      seed: 1,
+      nodes: ["a", "b", "c", "d"],
+      create: () => new PaxosCommit({ acceptors: ["a", "b", "c"], maxUnfinished: 3, voteMs: 1000 }),
+      onOutput(node, { type, tx }) {
+        if (node === "d" && isDown) return;
+        simulation.request(
+          node,
+          type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx },
+          () => {},
+        );
+      },
+    });
+    const transact = (...participants: readonly NodeId[]): string => {
+      let result = "";
+      simulation.request("a", { type: "begin" }, (begun) => {
+        assert.ok(begun.type === "begun");
+        simulation.request("a", { type: "commit", tx: begun.tx, participants }, (answer) => {
+          result = answer.type === "outcome" ? answer.outcome : Object(answer).reason;
+        });
+      });
+      simulation.runFor(20_000);
+      return result;
+    };
+    if (outage === "node") simulation.crash("d");
+    const during = [1, 2, 3, 4].map(() => transact("b", "d"));
+    assert.deepEqual([...during, transact("b", "c")], ["aborted", "aborted", "aborted", "overloaded", "committed"]);
+    isDown = false;
+    if (outage === "node") simulation.start("d");
+    simulation.runFor(20_000);
+    assert.equal(transact("b", "d"), "committed");
+  });
+}
 
 test("an abandoned transaction does not prevent participants from removing records of later ones", () => {
   const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({

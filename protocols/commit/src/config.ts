@@ -17,7 +17,8 @@ export interface CommitConfig {
   readonly retryMs: number;
 
   /**
-   * The maximum number of unfinished transactions per coordinator. A lower value limits the retries on slow links. If
+   * The maximum number of undecided transactions per coordinator, and of the outcomes that one participant has yet to
+   * acknowledge to it. A lower value limits the retries on slow links. If
    * it is too low, the coordinator rejects transactions that the participants could have handled.
    */
   readonly maxUnfinished: number;
