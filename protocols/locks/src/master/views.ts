@@ -32,7 +32,13 @@ export function view(cell: Cell, epoch: number, read: Read, isCacheable: boolean
       const node = cell.files.get(read.path);
       if (node?.isDirectory !== true) return refused("notFound", `${read.path} is not a directory`);
       if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden(read.path);
-      return { type: "listing", children: cell.files.in(read.path).map(statOf) };
+      // A checksum would let the caller test guesses at the contents of a file that it may not read.
+      const children = cell.files.in(read.path).map((child) => {
+        return isAllowed(cell.files, child, "read", read.principals)
+          ? statOf(child)
+          : { ...statOf(child), checksum: 0, length: 0 };
+      });
+      return { type: "listing", children };
     }
   }
 }

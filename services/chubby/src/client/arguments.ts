@@ -2,9 +2,9 @@
 
 import { CALL_OPTIONS, type CallOptions, type Limit, limited } from "@quorate/calls";
 import { checkChoice, checkOptionNames, checkTypes, shownValue } from "@quorate/kernel";
-import type { Acl, LockMode } from "@quorate/locks";
+import { type Acl, FILE_BYTES, type LockMode } from "@quorate/locks";
 
-import { late } from "./errors.ts";
+import { ChubbyError, late } from "./errors.ts";
 
 /**
  * Like `limited`, but a timeout is a `ChubbyError`.
@@ -19,10 +19,14 @@ export function withLimit<T>(
   return options === undefined ? call(undefined) : limited(options, call, known, { late, lock });
 }
 
-/** @throws TypeError unless the contents are a string or a Uint8Array. */
+/** @throws TypeError unless the contents are a string or a Uint8Array, or ChubbyError `quota` if no file can hold them. */
 export function base64Of(contents: Uint8Array | string): string {
-  if (typeof contents === "string" || ArrayBuffer.isView(contents)) return Buffer.from(contents).toString("base64");
-  throw new TypeError(`the contents are ${shownValue(contents)}, but must be a string or a Uint8Array`);
+  if (typeof contents !== "string" && !ArrayBuffer.isView(contents)) {
+    throw new TypeError(`the contents are ${shownValue(contents)}, but must be a string or a Uint8Array`);
+  }
+  const bytes = Buffer.from(contents);
+  if (bytes.length > FILE_BYTES) throw new ChubbyError("quota", `a file can have at most ${FILE_BYTES} bytes`);
+  return bytes.toString("base64");
 }
 
 /** @throws TypeError for an unknown or missing permission. */

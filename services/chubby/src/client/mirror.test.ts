@@ -90,17 +90,24 @@ async function twoCells(t: TestContext) {
   return { source, target, errors, start };
 }
 
-test("a file with a read ACL is mirrored only to a place that has the same one", async (t) => {
+test("a file with a read ACL is not mirrored", async (t) => {
   const { source, target, errors, start } = await twoCells(t);
-  const acl = { read: "some", write: "", change: "" };
-  for (const cell of [source, target]) await cell.open("/acl/some", { create: "must", contents: "*" });
-  for (const path of ["/config/exposed", "/config/guarded/key"]) await source.open(path, { create: "must", acl });
-  await target.open("/copy/guarded", { create: "must", isDirectory: true, acl });
+  await source.open("/acl/some", { create: "must", contents: "*" });
+  await source.open("/config/key", { create: "must", acl: { read: "some", write: "", change: "" } });
   const stop = start("/config");
-  await until("the guarded file is copied", async () => (await target.read("/copy/guarded/key")) !== undefined);
-  await until("the other one is reported", () => errors.includes("/config/exposed"));
+  await until("it is reported", () => errors.includes("/config/key"));
   await stop();
-  assert.equal(await target.read("/copy/exposed"), undefined);
+  assert.equal(await target.read("/copy/key"), undefined);
+});
+
+test("the copy of a single file is removed with it", async (t) => {
+  const { source, target, start } = await twoCells(t);
+  const file = await source.open("/motd", { create: "must" });
+  const stop = start("/motd");
+  await until("it is copied", async () => (await target.read("/copy")) !== undefined);
+  await file.delete();
+  await until("the copy is gone", async () => (await target.read("/copy")) === undefined);
+  await stop();
 });
 
 test("a mirror of a path that has never existed leaves the target alone", async (t) => {

@@ -5,7 +5,7 @@
  */
 
 import { pause } from "@quorate/calls";
-import { parentOf, type Stat } from "@quorate/locks";
+import type { Stat } from "@quorate/locks";
 
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
@@ -90,7 +90,9 @@ export class Mirror {
     const place = this.placeOf(path);
     const file = await this.source.read(path, { signal });
     const old = await target.read(place, { signal });
-    if (file !== undefined) await this.checkReaders(file.stat, old?.stat, place, signal);
+    if (file !== undefined && file.stat.acl.read !== "") {
+      throw new ChubbyError("permission", "it is not mirrored, because it has a read ACL, which its copy would lack");
+    }
     this.hasSource ||= file !== undefined;
     // The client can only subscribe to a directory. So if the mirrored path is a file or does not exist, poll it
     // instead. That is cheap, because the client's cache answers until the path changes.
@@ -115,15 +117,6 @@ export class Mirror {
       if (!isSame(child, copy)) await this.update(child.path, signal);
     }
     for (const rest of copies.keys()) await this.remove(rest, signal);
-  }
-
-  /** ACLs are not copied, so this refuses a file that not everybody may read, unless its copy has or inherits the same ACL. */
-  private async checkReaders(file: Stat, copy: Stat | undefined, place: string, signal: AbortSignal): Promise<void> {
-    const { read } = file.acl;
-    if (read === "") return;
-    const guard = copy ?? (await this.options.target.read(parentOf(place), { signal }))?.stat;
-    if (guard?.acl.read === read) return;
-    throw new ChubbyError("permission", `it is not copied until ${place} in the target has the read ACL "${read}" too`);
   }
 
   private async write(place: string, { contents }: FileContents, signal: AbortSignal): Promise<void> {

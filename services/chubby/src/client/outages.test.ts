@@ -430,6 +430,21 @@ test("a caller that changes what it has read does not change the cache", async (
   }
 });
 
+test("a listing tells nothing about the contents of a file that the caller may not read", async (t) => {
+  const { cell } = await setUp(t);
+  await cell.open("/d/open", { create: "must", contents: "a" });
+  const file = await cell.open("/d/secret", { create: "must", contents: "a", rights: ["change"] });
+  await file.setAcl({ read: "nobody", write: "", change: "" });
+  const [open, secret] = await cell.list("/d");
+  assert.deepEqual([open?.length, secret?.length, secret?.checksum], [1, 0, 0]);
+});
+
+test("contents that no file can hold are refused at once", async (t) => {
+  const { cell } = await setUp(t);
+  const file = await cell.open("/x", { create: "must" });
+  await assert.rejects(file.write(new Uint8Array(1 << 20), { timeoutMs: 5000 }), { reason: "quota", outcome: "never" });
+});
+
 test("a URL is refused as an endpoint", () => {
   assert.throws(() => new Chubby({ endpoints: ["chubby://127.0.0.1:7500"] }), /a host and a port/);
 });
