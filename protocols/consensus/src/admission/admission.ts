@@ -510,8 +510,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
     // A cluster without any group never has a leader. It is at work once two members have accepted each other, or
     // at once if it has only one.
-    const isAtWork =
-      this.groups.length === 0 && (this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen));
+    const isAtWork = this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen);
     if (this.hasLeader) this.ledAtTick = this.ticks;
     const { hasServed, sightings, rosters } = this.page;
     const isCurrent = ({ diskId, state }: Sighting): boolean => {
@@ -520,7 +519,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       );
     };
     this.change({
-      hasServed: hasServed || isAtWork,
+      hasServed: hasServed || (this.groups.length === 0 && isAtWork),
       sightings: rosters.length > 0 ? sightings.filter(isCurrent) : sightings,
     });
   }

@@ -32,13 +32,10 @@ export function view(cell: Cell, epoch: number, read: Read, isCacheable: boolean
       const node = cell.files.get(read.path);
       if (node?.isDirectory !== true) return refused("notFound", `${read.path} is not a directory`);
       if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden(read.path);
-      // A checksum would let the caller test guesses at the contents of a file that it may not read.
-      const children = cell.files.in(read.path).map((child) => {
-        return isAllowed(cell.files, child, "read", read.principals)
-          ? statOf(child)
-          : { ...statOf(child), checksum: 0, length: 0 };
-      });
-      return { type: "listing", children };
+      return {
+        type: "listing",
+        children: cell.files.in(read.path).map((child) => listed(cell, child, read.principals)),
+      };
     }
   }
 }
@@ -51,6 +48,11 @@ function lockView({ files, handles, sessions }: Cell, path: string): Answer {
   const holders = held.map(({ session }) => sessions.get(session)!.number);
   const waiting = handles.waitingCount(path);
   return { type: "lock", generation, mode: held[0]?.mode, holders, waiting, lockDelayMs };
+}
+
+/** A listing has no checksum of a file that the caller may not read, because it could test guesses at the contents with that. */
+function listed({ files }: Cell, node: FileNode, principals: readonly string[]): Stat {
+  return isAllowed(files, node, "read", principals) ? statOf(node) : { ...statOf(node), checksum: 0, length: 0 };
 }
 
 function statOf(node: FileNode): Stat {
