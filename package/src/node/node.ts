@@ -108,7 +108,8 @@ export class Node {
         try {
           return await (this.serving(name)?.read(select, options) ?? this.refuse(options));
         } catch (error) {
-          // A stopping node fails the reads that its group has not confirmed, before the machine knows that it is closed.
+          // When the node stops, a read that is still waiting for the leader fails as `unavailable`. Report it as `closed`
+          // instead, like every other call, so that the caller does not retry it here.
           if (error instanceof QuorateError && error.code === "unavailable") this.node.checkOpen();
           throw error;
         }

@@ -79,7 +79,8 @@ export class Migrator {
       clearTimeout(this.timer);
       this.timer = migration && setTimeout(() => this.stopWaiting(), migration.patienceMs).unref();
     }
-    // A migration in our own name that we are not running is from before a restart, so there is nobody to wait for.
+    // If the log names this instance as the author of a migration that it is not running, it has restarted in the middle of
+    // that migration. Nobody is working on it, so start again without waiting for the timer.
     if (this.isDue && !this.isRunning && (this.timer === undefined || migration?.from === this.log.self)) {
       this.isRunning = true;
       void this.migrate().finally(() => {

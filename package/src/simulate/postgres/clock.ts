@@ -100,7 +100,10 @@ export class DatabaseClock {
     return new DatabaseClock();
   }
 
-  /** Begins a run, with a backend that is the clock's own until the run ends. The last run's sessions must have ended. */
+  /**
+   * Prepares the clock for a new run. Call it only after the previous run's sessions have ended.
+   * @param backend - The connection through which the clock is set. Nothing else may use it until the run ends.
+   */
   async start(backend: Backend): Promise<void> {
     [this.backend, this.lastMs] = [backend, undefined];
     if (this.ticks >= MOST_TICKS) {

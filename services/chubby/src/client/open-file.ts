@@ -424,7 +424,10 @@ export class OpenFile {
     return (this.lock = lock);
   }
 
-  /** Whether the handle holds or awaits a newer lock, which the release of a lost one must not give up. */
+  /**
+   * Whether this handle has asked for the lock again since it lost `lock`. Releasing `lock` must then do nothing, because a
+   * release applies to the whole handle, and would give up the new lock or the wait for it.
+   */
   private isSuperseded(lock: HeldLock): boolean {
     return this.lock === undefined ? this.waiting > 0 : this.lock !== lock;
   }
