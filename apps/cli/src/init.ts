@@ -1,6 +1,12 @@
 /** `quorate init`: allows the node of a data directory to found a cluster or a consortium's chain, once. */
 
-import { isMarkedIndependent, markFounder, nodeTable, readPage, resolveSettings } from "@quorate/server/settings";
+import {
+  isMarkedIndependent,
+  markFounder,
+  nodeTable,
+  readAdmissionState,
+  resolveSettings,
+} from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
 
 import { EXIT, type ExitStatus } from "./errors.ts";
@@ -24,9 +30,9 @@ export async function init({ config: file, ...flags }: InitFlags, terminal: Term
     terminal.write(`if the node of ${dataDir} has no blocks, it founds its chain as soon as ${FOUNDERS}\n`);
     return EXIT.fine;
   }
-  const charter = readPage(dataDir)?.charter;
-  if (charter !== undefined) {
-    terminal.write(`${dataDir} already belongs to the cluster ${charter.id}, so nothing was changed\n`);
+  const clusterIdentity = readAdmissionState(dataDir)?.cluster;
+  if (clusterIdentity !== undefined) {
+    terminal.write(`${dataDir} already belongs to the cluster ${clusterIdentity.id}, so nothing was changed\n`);
     return EXIT.fine;
   }
   await DataDirectory.prepare(dataDir);

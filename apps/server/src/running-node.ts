@@ -358,8 +358,8 @@ export class RunningNode {
         tls: listeners?.peerTls,
         onHttp: sharesPeerPort(settings) ? (...args) => this.http.acceptMember(...args) : undefined,
       },
-      seed: settings.clusterToken,
-      terms: settings.terms,
+      clusterToken: settings.clusterToken,
+      foundingSettings: settings.foundingSettings,
       // etcd and ZooKeeper go on by themselves after all their volumes were restored.
       resumesUnasked: listeners !== undefined,
       // Each group needs a service that vouches for it. An application's own state machines have none.
@@ -406,7 +406,7 @@ export class RunningNode {
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
-        founders: this.node.charter?.founders ?? settings.founders,
+        founders: this.node.clusterIdentity?.founders ?? settings.founders,
         addressOf: (member, port) => this.members.addressOf(member, byName.get(port)!),
         denialOf: (client, header) => denialOf(client, header, this.rules),
         changeMembers: async (change) => (await this.members.change([change]))?.problem,

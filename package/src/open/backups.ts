@@ -2,7 +2,7 @@
 
 import { type CallOptions, LONGEST_TIMER_MS, pause, QuorateError } from "@quorate/calls";
 import type { VersionedCommand } from "@quorate/consensus";
-import type { Charter } from "@quorate/consensus/admission";
+import type { ClusterIdentity } from "@quorate/consensus/admission";
 import { type Group, publicError } from "@quorate/host/portable";
 import { encode } from "@quorate/kernel";
 
@@ -21,7 +21,7 @@ export interface BackupParts {
   readonly group: Group<number>;
   readonly applier: Applier;
   readonly requests: Requests;
-  readonly charter: Charter | undefined;
+  readonly clusterIdentity: ClusterIdentity | undefined;
 }
 
 /** Divides the options of a call among its steps. */
@@ -63,7 +63,7 @@ export async function storeSnapshot({ group, requests }: BackupParts, options: C
 
 /** Takes a snapshot, and resolves to the stream of a backup with it. */
 export async function openBackup(
-  { group, applier, requests, charter }: BackupParts,
+  { group, applier, requests, clusterIdentity }: BackupParts,
   options: CallOptions,
   isSurvivor: boolean,
 ): Promise<AsyncIterable<Uint8Array>> {
@@ -86,7 +86,8 @@ export async function openBackup(
     const commands = unconfirmed.slice(position - committed);
     const version = Math.max(group.status().version, commands.at(-1)?.version ?? 0);
     // An ordinary backup replaces no cluster, because it may be restored as a copy while the original goes on.
-    const replaces = isSurvivor && charter !== undefined ? [charter.id, ...charter.origin.replaces] : [];
+    const replaces =
+      isSurvivor && clusterIdentity !== undefined ? [clusterIdentity.id, ...clusterIdentity.origin.replaces] : [];
     const frames = writeBackup(
       { position, version, commands: commands.length, replaces },
       piecesOf(commands, snapshot),

@@ -4,7 +4,7 @@ import { checkCall, detached, inCallerContext, QuorateError } from "@quorate/cal
 import { type EngineName, isEngineName, LEADER_TIMES, logLimits } from "@quorate/consensus";
 import {
   createHost,
-  type FirstState,
+  type InitialState,
   HOST_OPTIONS,
   HostError,
   type HostOptions,
@@ -15,7 +15,7 @@ import { parseAddress } from "@quorate/net/address";
 import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
-import { loadFirstState } from "./first-state.ts";
+import { loadInitialState } from "./initial-state.ts";
 import { fatalReporter, started } from "./lifetime.ts";
 import type { Chunks, SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
@@ -118,9 +118,9 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
   );
   const restoreFrom = options.restoreFrom && inCallerContext(options.restoreFrom);
   let isLogEmpty = false;
-  const onEmptyLog = async (): Promise<FirstState | undefined> => {
+  const onEmptyLog = async (): Promise<InitialState | undefined> => {
     isLogEmpty = true;
-    return restoreFrom && loadFirstState(restoreFrom, applier, protocol, signal);
+    return restoreFrom && loadInitialState(restoreFrom, applier, protocol, signal);
   };
   const group = host.replicate(
     {
@@ -140,7 +140,7 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     group,
     applier,
     timeoutMs,
-    charter: () => host.charter,
+    clusterIdentity: () => host.clusterIdentity,
     admissionFault: () => host.admissionFaultOf(group.id),
     checkAddress: (name, address) => checkAddress(options, name, address),
     checkGrowth() {

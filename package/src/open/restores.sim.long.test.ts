@@ -80,7 +80,7 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
     assert.deepEqual(await Promise.all([...reads, booking]), ["Ada", "Ada", "Ada", "Ada", 2]);
   });
 
-  scenario(`on ${protocol}, the first state outlives a machine's disk, and a whole member's`, async (context) => {
+  scenario(`on ${protocol}, the initial state outlives a machine's disk, and a whole member's`, async (context) => {
     const backup = await backupWith(context, "initial");
     const [a, b, c] = await started(membersOf(context, "abc", { protocol, restoreFrom: () => backup }));
     await b.run((replica) => replica.snapshot());

@@ -13,7 +13,7 @@ import { until } from "@quorate/testkit/wait";
 import { backupOf, type Chunks, memoryStorage, type Storage } from "../entries/consensus.ts";
 import { Applier } from "./applier.ts";
 import { writeBackup } from "./backup-format.ts";
-import { loadFirstState } from "./first-state.ts";
+import { loadInitialState } from "./initial-state.ts";
 import { jsonCommands } from "./json-commands.ts";
 import { Journal, Members, StoredJournal } from "./members.fixture.ts";
 import { bytesOf } from "./simulated.fixture.ts";
@@ -116,7 +116,7 @@ test("a founder that has stopped while it stored its backup goes on only with th
 /** Returns the origin that a founder with this backup and this version of the machine compares with those of the others. */
 async function originOf(backup: Chunks, version: number = 1) {
   const applier = new Applier(Object.assign(new Journal(), { version }), memorySpool);
-  return (await loadFirstState(() => backup, applier, "raft", undefined)).origin;
+  return (await loadInitialState(() => backup, applier, "raft", undefined)).origin;
 }
 
 const backupWith = (line: string): Chunks => backupOf(new StoredJournal([line]));
@@ -144,7 +144,7 @@ test("only a survivor's backup replaces its cluster, and also the clusters befor
   await a.execute("x");
   const b = await second.open("b", { restoreFrom: () => a.backup({ survivor: true }) });
   assert.deepEqual((await originOf(await b.backup())).replaces, []);
-  const ids = [b, a].map((replica) => replica["parts"].charter!()!.id);
+  const ids = [b, a].map((replica) => replica["parts"].clusterIdentity!()!.id);
   assert.deepEqual((await originOf(await b.backup({ survivor: true }))).replaces, ids);
 });
 

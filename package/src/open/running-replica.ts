@@ -12,7 +12,7 @@ import {
   QuorateError,
 } from "@quorate/calls";
 import type { ReplicaConfig, ReplicaOutput } from "@quorate/consensus";
-import type { Charter } from "@quorate/consensus/admission";
+import type { ClusterIdentity } from "@quorate/consensus/admission";
 import { type Group, publicError, soon } from "@quorate/host/portable";
 import { checkFlag, checkFunction, type OptionNames, refuseOptions } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
@@ -117,8 +117,8 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly group: Group<number>;
   readonly applier: Applier<M>;
   readonly timeoutMs?: number | undefined;
-  /** Returns the charter of this member's cluster, whose id goes into a survivor's backup. */
-  readonly charter?: () => Charter | undefined;
+  /** Returns the identity of this member's cluster, whose id goes into a survivor's backup. */
+  readonly clusterIdentity?: () => ClusterIdentity | undefined;
   /** Returns why the host does not run the group, for example because the cluster is not founded yet, or "" if it does. */
   readonly admissionFault?: () => string;
   /** Throws if the transport could not reach a member at this address. */
@@ -309,8 +309,8 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   private get backupParts(): BackupParts {
-    const { group, applier, charter } = this.parts;
-    return { group, applier, requests: this.requests, charter: charter?.() };
+    const { group, applier, clusterIdentity } = this.parts;
+    return { group, applier, requests: this.requests, clusterIdentity: clusterIdentity?.() };
   }
 
   /**

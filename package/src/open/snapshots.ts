@@ -21,7 +21,7 @@ export interface Header {
   readonly version: number;
   /**
    * How many commands precede the machine's chunks. They follow `position`, count towards `committed`, and are applied after
-   * the machine has restored its chunks. Only the first state of a recovered cluster has any: the rest of the survivor's log.
+   * the machine has restored its chunks. Only the initial state of a recovered cluster has any: the rest of the survivor's log.
    */
   readonly commands: number;
 }

@@ -12,7 +12,7 @@ export { transferLeadership } from "./core/group/transfer.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
 export { publicError } from "./core/public-error.ts";
 export {
-  firstState,
+  initialState,
   type GroupKind,
   type NewMember,
   readSurvivor,
@@ -41,8 +41,8 @@ export {
   rejectDirectory,
   setAsideIfRejected,
   unmarkFounder,
-} from "./server/members/disk-standing.ts";
-export { readPage } from "./server/members/page-file.ts";
+} from "./server/members/marker-files.ts";
+export { readAdmissionState } from "./server/members/admission-file.ts";
 export { memberAddress } from "./core/membership.ts";
 export { type NodeOptions } from "./server/node-options.ts";
 export { Node } from "./server/node.ts";
@@ -51,7 +51,7 @@ export { Channel, type Far } from "./server/thread/channel.ts";
 export { type NodeGroup, type SavedState } from "./core/group/node-group.ts";
 export { type ServiceNode, ThreadNode } from "./server/thread/thread-node.ts";
 export { type ThreadProcesses } from "./server/thread/thread-processes.ts";
-export { type Charter, givenName, type Origin } from "@quorate/consensus/admission";
+export { type ClusterIdentity, givenName, type Origin } from "@quorate/consensus/admission";
 export { unusedName } from "./server/members/reused-name.ts";
 export { isUnstartedMember, unstartedMember } from "./core/unstarted-member.ts";
 export type { PeerLogin } from "./server/transport/login.ts";

@@ -186,7 +186,7 @@ export class LocalMember {
   private async recover(path: string): Promise<Wal> {
     // Give the data directory a fixed owner id instead of this member's name. A member with another name may safely
     // reuse the directory, because every start writes to the CRDTs under a new actor id.
-    this.directory = await DataDirectory.open({ path, seed: "mesh", nodeId: "member" });
+    this.directory = await DataDirectory.open({ path, clusterToken: "mesh", nodeId: "member" });
     return this.directory.openWal(
       { onDurable: (position) => this.driver?.onDurable(position), onFailure: (error) => this.fail(error) },
       (_group, record) => {

@@ -13,7 +13,7 @@ import { SimulatedDisk } from "./simulated-disk.ts";
 import { copiesOf, writeSmallFile } from "./small-file.ts";
 import { crashAt, seededRandom, fault } from "./wal-harness.fixture.ts";
 
-const OWNER = { seed: "c1", nodeId: "n1" };
+const OWNER = { clusterToken: "c1", nodeId: "n1" };
 
 function temporary(context: TestContext): string {
   const root = fs.mkdtempSync(join(os.tmpdir(), "quorate-storage-"));
@@ -31,7 +31,7 @@ test("a new directory is created with its parents, is private to its owner, and 
   const path = temporary(context);
   const first = await DataDirectory.open({ path, ...OWNER });
   const { identity } = first;
-  assert.equal(identity.seed, "c1");
+  assert.equal(identity.clusterToken, "c1");
   assert.equal(identity.formatVersion, 6);
   await first.close();
   const second = await DataDirectory.open({ path, ...OWNER });
@@ -60,8 +60,8 @@ test("the directory of another cluster or node is rejected with the reason, and 
   const path = temporary(context);
   await (await DataDirectory.open({ path, ...OWNER })).close();
   for (const other of [
-    { seed: "c2", nodeId: "n1" },
-    { seed: "c1", nodeId: "n2" },
+    { clusterToken: "c2", nodeId: "n1" },
+    { clusterToken: "c1", nodeId: "n2" },
   ]) {
     const error = await fault(() => DataDirectory.open({ path, ...other }));
     assert.equal(error.code, "identityMismatch");

@@ -3,7 +3,7 @@
  * second process.
  *
  *     FORMAT          "quorate data 6": decides whether the rest can be read
- *     identity.json   formatVersion, directoryId, seed, nodeId, created, hasLog; with a copy (see small-file.ts)
+ *     identity.json   formatVersion, directoryId, seed (the cluster token), nodeId, created, hasLog; with a copy (see small-file.ts)
  *     lock.*          the process that uses it (see lock.ts)
  *     wal/            the write-ahead log and the checkpoints, or a link to them (see log-directory.ts)
  *
@@ -126,8 +126,8 @@ export class DataDirectory {
       const nodes = below.length > 0 ? below : await nodesIn(files, dirname(path));
       throw new StorageError({ code: "noNode", path, nodes });
     }
-    const { seed, nodeId } = identity;
-    return DataDirectory.open({ ...options, seed, nodeId });
+    const { clusterToken, nodeId } = identity;
+    return DataDirectory.open({ ...options, clusterToken, nodeId });
   }
 
   /**
@@ -223,7 +223,7 @@ async function refuseForeign(files: Files, path: string): Promise<void> {
  * Checks that the directory belongs to this node and has this release's format, and mends its small files. A new
  * directory gets a new identity.
  */
-async function claim(files: Files, { path, seed, nodeId }: DataDirectoryOptions): Promise<Claim> {
+async function claim(files: Files, { path, clusterToken, nodeId }: DataDirectoryOptions): Promise<Claim> {
   const formatFile = join(path, FORMAT_NAME);
   const format = await readCopy(files, formatFile);
   const formatText = format && Buffer.from(format).toString();
@@ -236,8 +236,8 @@ async function claim(files: Files, { path, seed, nodeId }: DataDirectoryOptions)
   }
   if (found === undefined && copies.length > 0) throw corrupt(path, BOTH_DAMAGED);
   if (found === undefined && (await files.list(path)).includes(WAL_NAME)) throw corrupt(path, "it is missing");
-  if (found !== undefined && (found.seed !== seed || found.nodeId !== nodeId)) {
-    throw new StorageError({ code: "identityMismatch", path, expected: { seed, nodeId }, found });
+  if (found !== undefined && (found.clusterToken !== clusterToken || found.nodeId !== nodeId)) {
+    throw new StorageError({ code: "identityMismatch", path, expected: { clusterToken, nodeId }, found });
   }
   const mended = copies.flatMap(({ file, identity }) => (identity === undefined ? [file] : []));
   if (formatText !== FORMAT_TEXT) {
@@ -245,7 +245,14 @@ async function claim(files: Files, { path, seed, nodeId }: DataDirectoryOptions)
     if (formatText !== undefined) mended.push(formatFile);
   }
   const created = new Date().toISOString();
-  const identity = found ?? { formatVersion: FORMAT, directoryId: randomUUID(), seed, nodeId, created, hasLog: false };
+  const identity = found ?? {
+    formatVersion: FORMAT,
+    directoryId: randomUUID(),
+    clusterToken,
+    nodeId,
+    created,
+    hasLog: false,
+  };
   const equal = copies.filter((copy) => isDeepStrictEqual(copy.identity, identity));
   if (equal.length < 2) await writeIdentity(files, path, identity);
   return { identity, mended };
@@ -284,15 +291,16 @@ function corrupt(directory: string, reason: string): StorageError {
 }
 
 async function writeIdentity(files: Files, directory: string, identity: Identity): Promise<void> {
+  const { formatVersion, directoryId, clusterToken: seed, ...others } = identity;
   for (const file of copiesOf(join(directory, IDENTITY_NAME)).toReversed()) {
-    await files.replaceSmall(directory, file, encodeSmallFile(identity));
+    await files.replaceSmall(directory, file, encodeSmallFile({ formatVersion, directoryId, seed, ...others }));
   }
 }
 
 function parseIdentity(fields: Readonly<Record<string, unknown>>): Identity | undefined {
-  const { formatVersion, directoryId, seed, nodeId, created, hasLog } = fields;
-  if (typeof formatVersion !== "number" || typeof seed !== "string") return undefined;
+  const { formatVersion, directoryId, seed: clusterToken, nodeId, created, hasLog } = fields;
+  if (typeof formatVersion !== "number" || typeof clusterToken !== "string") return undefined;
   if (typeof nodeId !== "string" || typeof created !== "string") return undefined;
   if (typeof hasLog !== "boolean" || typeof directoryId !== "string") return undefined;
-  return { formatVersion, directoryId, seed, nodeId, created, hasLog };
+  return { formatVersion, directoryId, clusterToken, nodeId, created, hasLog };
 }

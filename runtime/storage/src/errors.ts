@@ -9,7 +9,7 @@ import { isError, messageOf, unreachable } from "@quorate/kernel";
 /** The owner of a data directory. */
 export interface Owner {
   /** Stands for the settings that the members of the owner's cluster share. */
-  readonly seed: string;
+  readonly clusterToken: string;
   readonly nodeId: string;
 }
 
@@ -81,7 +81,7 @@ function describe(fault: StorageFault): string {
       return `${fault.path} is in use by process ${fault.pid}: stop that process, which may run in another container, or choose another directory`;
     case "identityMismatch":
       return fault.found.nodeId === fault.expected.nodeId
-        ? `${fault.path} belongs to a cluster with the name or token "${fault.found.seed}": correct the settings or choose another directory`
+        ? `${fault.path} belongs to a cluster with the name or token "${fault.found.clusterToken}": correct the settings or choose another directory`
         : `${fault.path} belongs to node "${fault.found.nodeId}", not to node "${fault.expected.nodeId}": correct the settings or choose another directory`;
     case "corruptIdentity":
       return `${fault.path} cannot be read (${fault.reason}): put back a copy of that file. Or move the data away, and let the member rejoin its cluster or restore a backup${UNCHANGED}`;

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { DataDirectory } from "./data-directory.ts";
 import type { Processes } from "./lock.ts";
 
-const OWNER = { seed: "c1", nodeId: "n1" };
+const OWNER = { clusterToken: "c1", nodeId: "n1" };
 
 /** Simulates a system without `/proc`, on which every pid belongs to some running program. */
 function withoutStartTimes(pid: number): Processes {

@@ -11,7 +11,7 @@ import { placeLog } from "./log-directory.ts";
 async function withLog(t: TestContext) {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
   t.after(() => fs.rmSync(root, { recursive: true }));
-  const opened = await DataDirectory.open({ path: path.join(root, "data"), seed: "c", nodeId: "n" });
+  const opened = await DataDirectory.open({ path: path.join(root, "data"), clusterToken: "c", nodeId: "n" });
   await opened.close();
   const directory = { path: opened.path, identity: { ...opened.identity, hasLog: true } };
   const [wal, logDir] = [path.join(opened.path, "wal"), path.join(root, "log")];

@@ -42,7 +42,7 @@ export function prepare(host: ServiceHost, settings: MemberSettings): PreparedSe
     store,
     clock: host.clock,
     clusterToken,
-    founding: () => foundingOf(node.charter?.founders ?? founders, node.origin),
+    founding: () => foundingOf(node.clusterIdentity?.founders ?? founders, node.origin),
     urlsOf: (name, address) => {
       const place = memberAddress(address);
       const member = place ? { name, ...place } : host.members.find((each) => each.name === name);

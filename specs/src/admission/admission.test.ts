@@ -10,7 +10,7 @@ testInvariants(admission, 100);
 
 // Forks are rare in the runs above. The planted bugs ignores-fork and ignores-divergence show that these settings reach both kinds.
 test("admission resolves the forks that it can detect when restored volumes boot late", () => {
-  const given = { disasters: 4, nodes: 3, founding: 1, twins: 0, losses: 0, changes: 0, refounds: 0, deedMs: 300 };
+  const given = { disasters: 4, nodes: 3, founding: 1, twins: 0, losses: 0, changes: 0, refounds: 0, actionMs: 300 };
   assert.equal(seedsProblem(admission, Number(process.env["QUORATE_SEEDS"] ?? 100), false, given), undefined);
 });
 
@@ -21,12 +21,12 @@ testPlantedBugs(admission, {
   "founds-without-agreement": 1,
   "id-from-names": 1,
   "joins-any-cluster": 1,
-  "votes-before-entered": 1,
-  "abstainer-draws-ids": 44,
-  "believes-without-challenge": 2,
+  "votes-before-admitted": 1,
+  "quarantined-draws-ids": 44,
+  "verifies-without-challenge": 2,
   "ignores-positions": 3,
-  "never-abstains": 2,
-  "believes-any-witness": 1,
+  "never-quarantined": 2,
+  "trusts-any-reporter": 1,
   "ignores-new-members": 53,
   "accepts-anybody": 1,
   "begins-with-founders": 20,
@@ -35,7 +35,7 @@ testPlantedBugs(admission, {
   "older-cluster-yields": 6,
   "leader-replaces-alone": 18,
   "sets-aside-on-one-word": 1,
-  "keeps-all-sightings": 1,
+  "keeps-all-last-seen": 1,
   "founds-with-any-state": 29,
   "joins-with-any-state": 1,
   "stays-with-first-offer": 114,

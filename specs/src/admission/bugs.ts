@@ -6,15 +6,15 @@ import {
   type AdmissionConfig,
   type AdmissionMessage,
   type AdmissionVocabulary,
-  type Attendee,
-  type Charter,
+  type DiskReport,
+  type ClusterIdentity,
   listedId,
   NO_ORIGIN,
-  type Objection,
-  type Page,
+  type Mismatch,
+  type PersistentState,
   type Report,
-  type Roll,
-  type Verdict,
+  type ResumePlan,
+  type StopReason,
 } from "@quorate/consensus/admission";
 import type { Context, NodeId } from "@quorate/kernel";
 import type { Bug, Settings } from "@quorate/lab";
@@ -43,9 +43,9 @@ class FoundsWithoutAgreement extends Admission {
 }
 
 class IdFromNames extends Admission {
-  protected override change(changes: Partial<Page>): void {
-    const { charter } = changes;
-    super.change(charter ? { ...changes, charter: { ...charter, id: charter.founders.join() } } : changes);
+  protected override change(changes: Partial<PersistentState>): void {
+    const { cluster } = changes;
+    super.change(cluster ? { ...changes, cluster: { ...cluster, id: cluster.founders.join() } } : changes);
   }
 }
 
@@ -56,30 +56,30 @@ class JoinsAnyCluster extends Admission {
 }
 
 /** Planted bug: an empty disk goes on under the id that the log has for its member. */
-class VotesBeforeEntered extends Admission {
-  protected override enter(ctx: Ctx, charter: Charter): void {
-    const { name, diskId, rosters } = this.page;
-    if (diskId === "") this.change({ diskId: listedId(rosters[0]!.configuration, name) ?? "", isEntered: true });
-    super.enter(ctx, charter);
+class VotesBeforeAdmitted extends Admission {
+  protected override updateDiskId(ctx: Ctx, cluster: ClusterIdentity): void {
+    const { name, diskId, memberships } = this.state;
+    if (diskId === "") this.change({ diskId: listedId(memberships[0]!.configuration, name) ?? "", isAdmitted: true });
+    super.updateDiskId(ctx, cluster);
   }
 }
 
-/** Planted bug: a disk that abstains, and has not been entered, draws another id whenever a vacancy follows its own. */
-class AbstainerDrawsIds extends Admission {
-  private isEntering = false;
+/** Planted bug: a quarantined disk that has not been admitted draws another id whenever a vacancy follows its own. */
+class QuarantinedDrawsIds extends Admission {
+  private isUpdating = false;
 
-  protected override enter(ctx: Ctx, charter: Charter): void {
-    this.isEntering = true;
-    super.enter(ctx, charter);
-    this.isEntering = false;
+  protected override updateDiskId(ctx: Ctx, cluster: ClusterIdentity): void {
+    this.isUpdating = true;
+    super.updateDiskId(ctx, cluster);
+    this.isUpdating = false;
   }
 
-  protected override get abstains(): boolean {
-    return !this.isEntering && super.abstains;
+  protected override get isQuarantined(): boolean {
+    return !this.isUpdating && super.isQuarantined;
   }
 }
 
-class BelievesWithoutChallenge extends Admission {
+class VerifiesWithoutChallenge extends Admission {
   override onMessage(ctx: Ctx, from: NodeId, message: AdmissionMessage): void {
     const echo = this.peers.get(from)?.challenge ?? "";
     super.onMessage(ctx, from, message.type === "report" ? { ...message, echo } : message);
@@ -88,23 +88,24 @@ class BelievesWithoutChallenge extends Admission {
 
 /** Planted bug: records that it has met a disk, but not how far that disk writes afterwards. */
 class IgnoresPositions extends Admission {
-  protected override objectionTo(report: Report): Objection | undefined {
-    return super.objectionTo({ ...report, earlier: report.earlier.map((run) => ({ ...run, position: Infinity })) });
+  protected override mismatchWith(report: Report): Mismatch | undefined {
+    return super.mismatchWith({ ...report, earlier: report.earlier.map((run) => ({ ...run, position: Infinity })) });
   }
 }
 
-class NeverAbstains extends Admission {
+class NeverQuarantined extends Admission {
   protected override noticeLostData(): void {}
 }
 
-/** Planted bug: abstains if anybody at a member's address knows another disk under its id, even a stranger. */
-class BelievesAnyWitness extends Admission {
+/** Planted bug: quarantines itself if anybody at a member's address knows another disk under its id, even a foreign node. */
+class TrustsAnyReporter extends Admission {
   protected override noticeLostData(): void {
-    const { diskId, disk, ban } = this.page;
-    const witness = this.reports.find(({ sightings }) => {
-      return sightings.some((each) => each.diskId === diskId && each.state.directory !== disk.directory);
+    const { diskId, disk, quarantine } = this.state;
+    const reporter = this.reports.find(({ lastSeen }) => {
+      return lastSeen.some((each) => each.diskId === diskId && each.progress.directory !== disk.directory);
     });
-    if (witness !== undefined && ban === undefined) this.change({ ban: { type: "outdated", peer: witness.name } });
+    if (reporter !== undefined && quarantine === undefined)
+      this.change({ quarantine: { type: "outdated", peer: reporter.name } });
     super.noticeLostData();
   }
 }
@@ -117,18 +118,18 @@ class IgnoresNewMembers extends Admission {
 
 class AcceptsAnybody extends Admission {
   protected override accept(...[peer, report]: Parameters<Admission["accept"]>): void {
-    super.accept(peer, report, report.charter !== undefined && this.page.charter !== undefined);
+    super.accept(peer, report, report.cluster !== undefined && this.state.cluster !== undefined);
   }
 }
 
 class BeginsWithFounders extends Admission {
   protected override membersOfNewGroup(): Configuration {
-    return initialConfiguration({ voters: this.page.charter!.founders });
+    return initialConfiguration({ voters: this.state.cluster!.founders });
   }
 }
 
 class BeginsWithoutAgreement extends Admission {
-  protected override haveVotersSameRosters(): boolean {
+  protected override doVotersAgree(): boolean {
     return true;
   }
 }
@@ -138,58 +139,58 @@ class NeverYields extends Admission {
 }
 
 class YieldsToAnyCluster extends Admission {
-  protected override yieldToOlder(own: Charter): void {
+  protected override yieldToOlder(own: ClusterIdentity): void {
     super.yieldToOlder({ ...own, disks: own.disks.map((disk) => ({ ...disk, sinceMs: Infinity })) });
   }
 }
 
 class LeaderReplacesAlone extends Admission {
-  protected override isSeconded(): boolean {
+  protected override hasMajoritySupport(): boolean {
     return true;
   }
 }
 
 class SetsAsideAtOnce extends Admission {
-  protected override verdict(ctx: Ctx): Verdict | undefined {
-    const verdict = super.verdict(ctx);
-    return verdict?.type === "outdated" ? { type: "replaced" } : verdict;
+  protected override stopReason(ctx: Ctx): StopReason | undefined {
+    const stopReason = super.stopReason(ctx);
+    return stopReason?.type === "outdated" ? { type: "diskReplaced" } : stopReason;
   }
 }
 
-class KeepsAllSightings extends Admission {
-  protected override change(changes: Partial<Page>): void {
-    const { sightings = this.page.sightings } = changes;
-    const listed = new Set(this.page.rosters.flatMap(({ configuration }) => members(configuration)));
-    const gone = this.page.sightings.filter(({ diskId }) => {
-      return !listed.has(diskId) && !sightings.some((each) => each.diskId === diskId);
+class KeepsAllLastSeen extends Admission {
+  protected override change(changes: Partial<PersistentState>): void {
+    const { lastSeen = this.state.lastSeen } = changes;
+    const listed = new Set(this.state.memberships.flatMap(({ configuration }) => members(configuration)));
+    const gone = this.state.lastSeen.filter(({ diskId }) => {
+      return !listed.has(diskId) && !lastSeen.some((each) => each.diskId === diskId);
     });
-    super.change({ ...changes, sightings: [...sightings, ...gone] });
+    super.change({ ...changes, lastSeen: [...lastSeen, ...gone] });
   }
 }
 
 /** Planted bug: founders compare their members, but not what they begin with. */
 class FoundsWithAnyState extends Admission {
-  protected override objectionTo(report: Report): Objection | undefined {
-    return super.objectionTo({ ...report, origin: this.config.origin });
+  protected override mismatchWith(report: Report): Mismatch | undefined {
+    return super.mismatchWith({ ...report, origin: this.config.origin });
   }
 }
 
 class JoinsWithAnyState extends Admission {
-  protected override objectionTo(report: Report): Objection | undefined {
-    const objection = super.objectionTo(report);
-    return objection === "otherState" && report.charter !== undefined ? undefined : objection;
+  protected override mismatchWith(report: Report): Mismatch | undefined {
+    const mismatch = super.mismatchWith(report);
+    return mismatch === "otherState" && report.cluster !== undefined ? undefined : mismatch;
   }
 }
 
 /** Planted bug: an empty disk stays with the first cluster that it hears from, even if that has been restored since. */
 class StaysWithFirstOffer extends Admission {
-  protected override yieldToOlder(own: Charter): void {
-    if (this.page.isEntered) super.yieldToOlder(own);
+  protected override yieldToOlder(own: ClusterIdentity): void {
+    if (this.state.isAdmitted) super.yieldToOlder(own);
   }
 }
 
 class RestoredClusterYields extends Admission {
-  protected override yieldToOlder(own: Charter): void {
+  protected override yieldToOlder(own: ClusterIdentity): void {
     super.yieldToOlder({ ...own, origin: NO_ORIGIN });
   }
 }
@@ -200,47 +201,49 @@ class IgnoresSuccessor extends Admission {
 
 /** Planted bug: a restart makes a node forget that its cluster was replaced. */
 class ForgetsSuccessor extends Admission {
-  override recover(page: Page): void {
-    super.recover(page.ban?.type === "retired" ? { ...page, ban: undefined } : page);
+  override recover(state: PersistentState): void {
+    super.recover(state.quarantine?.type === "clusterReplaced" ? { ...state, quarantine: undefined } : state);
   }
 }
 
 class WaitsForLearners extends Admission {
-  protected override haveVotersSameRosters(): boolean {
+  protected override doVotersAgree(): boolean {
     const { learners } = this.membersOfNewGroup();
-    return super.haveVotersSameRosters() && learners.every((id) => this.fellows.some(({ diskId }) => diskId === id));
+    return super.doVotersAgree() && learners.every((id) => this.trusted.some(({ diskId }) => diskId === id));
   }
 }
 
-/** Planted bug: counts a voter that is absent as one that abstains, has an empty log, and agrees to anything. */
+/** Planted bug: counts a voter that is absent as one that is quarantined, has an empty log, and agrees to anything. */
 class ResumesWithoutVoter extends Admission {
-  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
+  protected override planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
     const absent = this.voters.filter((id) => !nodes.some(({ diskId }) => diskId === id));
     const imagined = absent.map((diskId) => ({
-      ...this.page,
-      sightings: [],
+      ...this.state,
+      lastSeen: [],
       diskId,
       run: "",
-      abstains: true,
+      isQuarantined: true,
       end: { term: 0, index: 0 },
-      rosters: [],
+      memberships: [],
     }));
-    const roll = nodes.some(({ abstains }) => abstains) ? super.rollAmong([...nodes, ...imagined]) : undefined;
-    return roll && { ...roll, voters: roll.voters.filter((id) => !absent.includes(id)) };
+    const plan = nodes.some(({ isQuarantined }) => isQuarantined)
+      ? super.planAmong([...nodes, ...imagined])
+      : undefined;
+    return plan && { ...plan, voters: plan.voters.filter((id) => !absent.includes(id)) };
   }
 }
 
 class ResumesFromShortestLog extends Admission {
-  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
-    return super.rollAmong(nodes.map(({ end, ...node }) => ({ ...node, end: end && { term: 0, index: -end.index } })));
+  protected override planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
+    return super.planAmong(nodes.map(({ end, ...node }) => ({ ...node, end: end && { term: 0, index: -end.index } })));
   }
 }
 
-/** Planted bug: resumes as soon as one disk abstains, although the others are a majority. */
+/** Planted bug: resumes as soon as one disk is quarantined, although the others are a majority. */
 class ResumesWithMajority extends Admission {
-  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
-    const abstains = nodes.some((node) => node.abstains);
-    return super.rollAmong(nodes.map((node) => ({ ...node, abstains })));
+  protected override planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
+    const isQuarantined = nodes.some((node) => node.isQuarantined);
+    return super.planAmong(nodes.map((node) => ({ ...node, isQuarantined })));
   }
 }
 
@@ -251,14 +254,14 @@ class ResumesOnOwnWord extends Admission {
 }
 
 class IgnoresFork extends Admission {
-  protected override rollAmong(nodes: readonly Attendee[]): Roll | undefined {
-    return super.rollAmong(nodes.map((node) => ({ ...node, ledRunMs: 0 })));
+  protected override planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
+    return super.planAmong(nodes.map((node) => ({ ...node, ledRunMs: 0 })));
   }
 }
 
 class IgnoresDivergence extends Admission {
-  protected override change(changes: Partial<Page>): void {
-    if (changes.ban?.peer !== this.page.name) super.change(changes);
+  protected override change(changes: Partial<PersistentState>): void {
+    if (changes.quarantine?.peer !== this.state.name) super.change(changes);
   }
 }
 
@@ -284,7 +287,7 @@ const PLAIN: Settings = {
   refounds: 0,
   disasters: 0,
   unasked: 1,
-  deedMs: 100,
+  actionMs: 100,
 };
 
 function planted(
@@ -338,20 +341,24 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     { losses: 1, twins: 2 },
   ),
   planted(
-    "votes-before-entered",
+    "votes-before-admitted",
     "a new disk votes only under an id of its own that the log has committed (admission-A3)",
     ["I3"],
-    VotesBeforeEntered,
+    VotesBeforeAdmitted,
     { losses: 1 },
   ),
-  planted("abstainer-draws-ids", "a disk that abstains keeps its id (admission-A3)", ["liveness"], AbstainerDrawsIds, {
-    losses: 2,
-  }),
   planted(
-    "believes-without-challenge",
-    "a node is believed only after it has echoed a challenge (admission-A4)",
+    "quarantined-draws-ids",
+    "a quarantined disk keeps its id (admission-A3)",
+    ["liveness"],
+    QuarantinedDrawsIds,
+    { losses: 2 },
+  ),
+  planted(
+    "verifies-without-challenge",
+    "a node is verified only after it has echoed a challenge (admission-A4)",
     ["I5", "I6"],
-    BelievesWithoutChallenge,
+    VerifiesWithoutChallenge,
     { twins: 1 },
   ),
   planted(
@@ -362,25 +369,25 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     { losses: 2, twins: 1 },
   ),
   planted(
-    "never-abstains",
-    "a disk that is behind a member's record abstains, so that it can be replaced (admission-A5)",
+    "never-quarantined",
+    "a disk that is behind its last seen position is quarantined, so that it can be replaced (admission-A5)",
     ["liveness"],
-    NeverAbstains,
-    { losses: 2, deedMs: 300 },
+    NeverQuarantined,
+    { losses: 2, actionMs: 300 },
   ),
   planted(
-    "believes-any-witness",
+    "trusts-any-reporter",
     "only a member of its own cluster can tell a disk that it is outdated (admission-A5)",
     ["I6"],
-    BelievesAnyWitness,
+    TrustsAnyReporter,
     { twins: 2 },
   ),
   planted(
     "ignores-new-members",
-    "a node without a leader believes the members that were added while it was away (admission-A5)",
+    "a node without a leader trusts the members that were added while it was away (admission-A5)",
     ["liveness"],
     IgnoresNewMembers,
-    { changes: 1, deedMs: 300 },
+    { changes: 1, actionMs: 300 },
   ),
   planted(
     "accepts-anybody",
@@ -398,7 +405,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "begins-without-agreement",
-    "a voter begins a group only when all voters have reported the same rosters (admission-A7)",
+    "a voter begins a group only when all voters have reported the same memberships (admission-A7)",
     ["I4", "I2"],
     BeginsWithoutAgreement,
     { losses: 1, changes: 1 },
@@ -430,15 +437,15 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     { losses: 2 },
   ),
   planted(
-    "keeps-all-sightings",
+    "keeps-all-last-seen",
     "a member forgets the disks that have been replaced (admission-A3)",
     ["I8"],
-    KeepsAllSightings,
+    KeepsAllLastSeen,
     { losses: 1 },
   ),
   planted(
     "founds-with-any-state",
-    "founders with different first states do not agree (admission-A1)",
+    "founders with different initial states do not agree (admission-A1)",
     ["I9"],
     FoundsWithAnyState,
     { disasters: 1 },
@@ -462,7 +469,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
     "a new group begins although a learner is down (admission-A7)",
     ["liveness"],
     WaitsForLearners,
-    { changes: 2, deedMs: 300 },
+    { changes: 2, actionMs: 300 },
   ),
   planted(
     "restored-cluster-yields",
@@ -501,7 +508,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "resumes-with-majority",
-    "a cluster resumes only if the disks that abstain leave no majority (admission-A11)",
+    "a cluster resumes only if the quarantined disks leave no majority (admission-A11)",
     ["I10"],
     ResumesWithMajority,
     { losses: 2 },
@@ -509,7 +516,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "resumes-on-own-word",
-    "the heir acts only when all voters have voted for its roll (admission-A11)",
+    "the source acts only when all voters have voted for its plan (admission-A11)",
     ["I10", "I6"],
     ResumesOnOwnWord,
     { nodes: 2, twins: 1 },
@@ -523,16 +530,16 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "ignores-fork",
-    "the heir is a disk that has served since the restore (admission-A11)",
+    "the source is a disk that has served since the restore (admission-A11)",
     ["detected-fork"],
     IgnoresFork,
-    { disasters: 4, deedMs: 300 },
+    { disasters: 4, actionMs: 300 },
   ),
   planted(
     "ignores-divergence",
-    "a disk abstains if its leader contradicts its committed entries (admission-A5)",
+    "a disk is quarantined if its leader contradicts its committed entries (admission-A5)",
     ["liveness"],
     IgnoresDivergence,
-    { disasters: 4, deedMs: 300 },
+    { disasters: 4, actionMs: 300 },
   ),
 ];

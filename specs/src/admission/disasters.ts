@@ -1,5 +1,5 @@
 /**
- * The deeds by which an operator gives a whole cluster up for a new one: a restore from a backup, a recovery from one
+ * The actions by which an operator gives a whole cluster up for a new one: a restore from a backup, a recovery from one
  * survivor, and putting back snapshots of all volumes. In each of them, disks of the old cluster remain and keep running.
  */
 
@@ -18,7 +18,7 @@ import type { MachineVocabulary } from "./vocabulary.ts";
 const LOOK_MS = 100;
 const LOOKS = 30;
 
-/** The operator's ordinary deeds, of which a disaster consists. */
+/** The operator's ordinary actions, of which a disaster consists. */
 interface Operator {
   readonly mayGiveUp: boolean;
   giveUp(): void;
@@ -76,10 +76,10 @@ export class Disasters {
   recover(site: Site): void {
     const { truth, operator } = this;
     const { name = "" } = site.settings ?? {};
-    const { charter } = site.volume.page ?? {};
-    if (!operator.mayGiveUp || truth.members.get(name) !== site || charter?.id !== truth.first) return;
+    const { cluster } = site.volume.admissionState ?? {};
+    if (!operator.mayGiveUp || truth.members.get(name) !== site || cluster?.id !== truth.first) return;
     operator.giveUp();
-    const replaces = [charter.id, ...charter.origin.replaces];
+    const replaces = [cluster.id, ...cluster.origin.replaces];
     this.write(site, { origin: { ...NO_ORIGIN, state: `survivor-${++this.backups}`, replaces }, founders: [name] });
   }
 
@@ -152,7 +152,7 @@ export class Disasters {
 
   /**
    * Whether the members could detect every fork among these snapshots. Raft's and Zab's logs show one unless a term is used twice.
-   * Otherwise it takes a sighting. Other snapshots are not put back, because nothing is promised for them (admission-A11).
+   * Otherwise only a member's last seen position can reveal it. Other snapshots are not put back, because nothing is promised for them (admission-A11).
    */
   private isDetectable(volumes: readonly Volume[]): boolean {
     const logs = volumes.map((volume) => ({ volume, ...volume.read(this.engine) }));
@@ -166,7 +166,9 @@ export class Disasters {
 
   /** Tells the cluster to resume, on some node that says that it could. */
   ask(): void {
-    const site = this.truth.sites.find(({ address }) => this.run.process(address)?.host?.standing?.heir !== undefined);
+    const site = this.truth.sites.find(
+      ({ address }) => this.run.process(address)?.host?.status?.resumeSource !== undefined,
+    );
     if (site === undefined || (this.rolledBack.size === 0 && this.lateBoot === undefined)) return;
     this.hasAsked = true;
     this.run.request(site.address, { type: "resume" });
@@ -187,7 +189,7 @@ export class Disasters {
     this.hasAsked = false;
     for (const [site, volume] of snapshots) {
       site.volume = Object.assign(volume, { isCopy: false });
-      this.rolledBack.set(volume, volume.page!.disk.starts);
+      this.rolledBack.set(volume, volume.admissionState!.disk.starts);
       operator.restart(site);
     }
     operator.switchOff(absent, forMs);
@@ -197,18 +199,23 @@ export class Disasters {
   private mayPutBack(snapshots: ReadonlyMap<Site, Volume>): boolean {
     const { truth } = this;
     const volumes = [...snapshots.values()];
-    if (volumes.some(({ page }) => page === undefined)) return false;
-    const isOfVoters = volumes.every(({ page }) => {
-      const rosters = page?.charter?.id === truth.first && page.ban === undefined ? page.rosters : [];
-      const hasAll = rosters.every(({ configuration, isCertain }) => {
+    if (volumes.some(({ admissionState }) => admissionState === undefined)) return false;
+    const isOfVoters = volumes.every(({ admissionState }) => {
+      const memberships =
+        admissionState?.cluster?.id === truth.first && admissionState.quarantine === undefined
+          ? admissionState.memberships
+          : [];
+      const hasAll = memberships.every(({ configuration, isAgreed }) => {
         const { voters, learners } = configuration;
-        const isSame = volumes.every((each) => listedId(configuration, each.page!.name) === each.page!.diskId);
-        return isCertain && isSame && voters.length === volumes.length && learners.length === 0;
+        const isSame = volumes.every(
+          (each) => listedId(configuration, each.admissionState!.name) === each.admissionState!.diskId,
+        );
+        return isAgreed && isSame && voters.length === volumes.length && learners.length === 0;
       });
-      return rosters.length > 0 && hasAll && rosters.length === truth.committed.size;
+      return memberships.length > 0 && hasAll && memberships.length === truth.committed.size;
     });
     const isOfMembers = [...truth.members.values()].every(
-      (site) => snapshots.get(site)?.page?.name === site.settings!.name,
+      (site) => snapshots.get(site)?.admissionState?.name === site.settings!.name,
     );
     return this.operator.mayGiveUp && isOfVoters && isOfMembers && truth.members.size >= volumes.length;
   }

@@ -25,7 +25,7 @@ import {
   nameOf,
   NO_ORIGIN,
   replacementIn,
-  type Standing,
+  type AdmissionStatus,
 } from "@quorate/consensus/admission";
 import { BoundedMap, type NodeId, type Position, type RequestId, type Vocabulary } from "@quorate/kernel";
 
@@ -67,7 +67,7 @@ export class Host {
   readonly logs: Map<number, VirtualLog> = new Map();
   /** The drivers of the groups that have started. */
   readonly running: Map<number, Part<VirtualLogVocabulary>> = new Map();
-  standing: Standing | undefined;
+  status: AdmissionStatus | undefined;
   private readonly admission: Part<AdmissionVocabulary>;
   private readonly hardware: Hardware;
   private readonly canAnswer: boolean;
@@ -85,7 +85,7 @@ export class Host {
   private position = 0;
 
   constructor({ run, settings, volume, wallMs }: Start, software: Software, hardware: Hardware) {
-    const { name, seed, contacts, founders, founding, groups } = settings;
+    const { name, clusterToken, contacts, founders, founding, groups } = settings;
     this.run = run;
     this.settings = settings;
     this.volume = volume;
@@ -96,7 +96,7 @@ export class Host {
     if (!volume.isDamaged) for (const { group, record } of volume.log) this.logs.get(group)?.recover(record);
     const admission = new software.Admission({
       run,
-      seed,
+      clusterToken,
       contacts,
       address: contacts.find((contact) => contact.name === name)!.address,
       founders: volume.restored?.founders ?? (volume.isJoiner ? [] : founders),
@@ -110,13 +110,13 @@ export class Host {
       position: this.durablePosition,
       wallMs,
     });
-    if (volume.page !== undefined) admission.recover(volume.page);
+    if (volume.admissionState !== undefined) admission.recover(volume.admissionState);
     this.admission = new Part<AdmissionVocabulary>(name, admission, {
       ...this.effectsOf(0),
       send: (to, message) => this.sendAdmission(to, message),
-      persist: (page) => hardware.persist({ type: "page", page }),
+      persist: (admissionState) => hardware.persist({ type: "admissionState", admissionState }),
       reply: () => {},
-      output: (standing) => this.onStanding(standing),
+      output: (status) => this.onStatus(status),
     });
   }
 
@@ -199,7 +199,7 @@ export class Host {
     // A replica stores its commit index now and then (replica-S26).
     for (const group of this.running.keys()) this.storeCommitted(group, this.logs.get(group)!.commitIndex);
     for (const { group, to } of this.wantedSnapshots.splice(0)) this.sendSnapshot(group, to);
-    for (const { group, diskId } of this.standing?.replacements ?? []) {
+    for (const { group, diskId } of this.status?.replacements ?? []) {
       const changes = replacementIn(this.logs.get(group)!.configuration, diskId);
       if (changes.length > 0) this.ask(group, OWN_REQUEST, { type: "reconfigure", changes, basedOn: undefined });
     }
@@ -219,16 +219,16 @@ export class Host {
       : Array.from(addresses, ([name, address]) => ({ name, address }));
   }
 
-  private onStanding(standing: Standing): void {
+  private onStatus(status: AdmissionStatus): void {
     if (this.isStopped) return;
-    this.standing = standing;
-    this.hardware.output({ type: "standing", standing });
-    if (standing.verdict !== undefined) {
+    this.status = status;
+    this.hardware.output({ type: "status", status });
+    if (status.stopReason !== undefined) {
       this.running.clear();
-      this.isStopped = standing.verdict.type !== "outdated" && standing.verdict.type !== "retired";
+      this.isStopped = status.stopReason.type !== "outdated" && status.stopReason.type !== "clusterReplaced";
     }
-    for (const admitted of standing.groups) {
-      if (!this.running.has(admitted.group)) this.startGroup(admitted, standing.diskId);
+    for (const admitted of status.groups) {
+      if (!this.running.has(admitted.group)) this.startGroup(admitted, status.diskId);
     }
   }
 
@@ -255,7 +255,7 @@ export class Host {
 
   private sendInGroup(group: number, toDisk: NodeId, message: Extract<Frame, { type: "log" }>["message"]): void {
     const { run, settings } = this;
-    const fromDisk = this.standing!.diskId;
+    const fromDisk = this.status!.diskId;
     const peer = toDisk === fromDisk ? { run, isOpen: true } : this.peer(nameOf(toDisk));
     if (peer?.isOpen !== true) return;
     const header = { from: settings.name, run, toRun: peer.run, fromDisk, toDisk };
@@ -284,8 +284,8 @@ export class Host {
     return this.settings.contacts.find((contact) => contact.name === name)?.address;
   }
 
-  private peer(name: NodeId): Standing["peers"][number] | undefined {
-    return this.standing?.peers.find((peer) => peer.name === name);
+  private peer(name: NodeId): AdmissionStatus["peers"][number] | undefined {
+    return this.status?.peers.find((peer) => peer.name === name);
   }
 
   private effectsOf(group: number): Pick<Effects<Vocabulary>, "now" | "choose" | "setTimer" | "cancelTimer"> {

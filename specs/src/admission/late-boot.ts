@@ -47,8 +47,8 @@ export class LateBoot {
       for (const [i, entry] of output.entries.entries()) {
         if (entry.kind === "command" && entry.term === term) this.acknowledged.push({ index: output.index + i, entry });
       }
-    } else if (output.type === "standing" && output.standing.verdict?.type === "resumes") {
-      if (!this.holdsAcknowledged(volume)) this.fail(`the heir ${settings.name} lacks an acknowledged write`);
+    } else if (output.type === "status" && output.status.stopReason?.type === "resumes") {
+      if (!this.holdsAcknowledged(volume)) this.fail(`the source ${settings.name} lacks an acknowledged write`);
     }
   }
 
@@ -62,9 +62,9 @@ export class LateBoot {
     const last = this.acknowledged[this.required];
     const { address } = this.sites[hosts.indexOf(leader)]!;
     this.run.request(address, { type: "log", group: 1, request: { type: "propose", data: utf8("x") } });
-    for (const { settings, standing, running, logs, volume } of hosts) {
-      const isVoter = running.has(1) && configuration.voters.includes(standing!.diskId);
-      const isAccepted = standing?.peers.every(({ objection }) => objection === undefined) === true;
+    for (const { settings, status, running, logs, volume } of hosts) {
+      const isVoter = running.has(1) && configuration.voters.includes(status!.diskId);
+      const isAccepted = status?.peers.every(({ mismatch }) => mismatch === undefined) === true;
       if (!isVoter || !isAccepted) return `${settings.name} does not vote`;
       if (last === undefined || logs.get(1)!.commitIndex < last.index) return `${settings.name} does not catch up`;
       if (!this.holdsAcknowledged(volume, this.required + 1)) return `${settings.name} lacks an acknowledged write`;
@@ -72,7 +72,7 @@ export class LateBoot {
     return undefined;
   }
 
-  /** Whether a volume has the first `count` of those writes. Entries that precede a volume's log come from the heir, which was checked when it resumed. */
+  /** Whether a volume has the first `count` of those writes. Entries that precede a volume's log come from the source, which was checked when it resumed. */
   private holdsAcknowledged(volume: Volume, count: number = Infinity): boolean {
     const { before, entries } = volume.read(this.engine);
     return this.acknowledged.slice(0, count).every(({ index, entry }) => {

@@ -2,12 +2,12 @@
  * The operator of a simulated cluster, who does to it what the lab's own faults cannot: wipes, copies and rolls back
  * volumes, mixes up addresses, and changes members and groups.
  *
- * Each deed is a client's operation to the lab, so that it can be listed in a run (`1200.ask.m1.7.wipe`) and dropped by
- * the shrinker. A deed does nothing if it would go beyond what the admission process claims to survive.
+ * Each action is a client's operation to the lab, so that it can be listed in a run (`1200.ask.m1.7.wipe`) and dropped by
+ * the shrinker. An action does nothing if it would go beyond what the admission process claims to survive.
  */
 
 import { type Configuration, type EngineName, type MembershipChange, members } from "@quorate/consensus";
-import { listedId, nameOf, type Standing } from "@quorate/consensus/admission";
+import { listedId, nameOf, type AdmissionStatus } from "@quorate/consensus/admission";
 import type { NodeId, Random } from "@quorate/kernel";
 import type { RunView } from "@quorate/lab";
 
@@ -17,7 +17,7 @@ import { type Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
 import type { MachineVocabulary } from "./vocabulary.ts";
 
-export const DEEDS = [
+export const ACTIONS = [
   "init",
   "restart",
   "switch off",
@@ -40,7 +40,7 @@ export const DEEDS = [
   "roll back all",
   "boot late",
 ] as const;
-export type Deed = (typeof DEEDS)[number];
+export type ActionName = (typeof ACTIONS)[number];
 
 /** How far the operator may go when it wipes founders. */
 type Recklessness = "careful" | "foundsAgain" | "losesMajority";
@@ -50,8 +50,8 @@ const MOST_MEMBERS = 5;
 const CHORES_MS = 200;
 const LAST_GROUP = 2;
 
-/** The deeds that touch no volume and no setting. No others are done while one cluster gives way to the next. */
-const HARMLESS: ReadonlySet<Deed> = new Set(["restart", "switch off", "mix up"]);
+/** The actions that touch no volume and no setting. No others are done while one cluster gives way to the next. */
+const HARMLESS: ReadonlySet<ActionName> = new Set(["restart", "switch off", "mix up"]);
 
 export interface OperatorOptions {
   readonly engine: EngineName;
@@ -61,7 +61,7 @@ export interface OperatorOptions {
 
 export class Operator {
   readonly disasters: Disasters;
-  /** Set once the faults have ended, so that no deed that is under way does further harm. */
+  /** Set once the faults have ended, so that no action that is under way does further harm. */
   isDone = false;
   private readonly run: RunView<MachineVocabulary, Machine>;
   private readonly truth: Truth;
@@ -85,10 +85,10 @@ export class Operator {
     this.doChores();
   }
 
-  /** @param forMs - How long the deed's effect lasts, if it ends. */
-  perform(deed: Deed, site: Site, random: Random, forMs: number): void {
-    if (this.truth.isBeyondRepair || (this.truth.isBetweenClusters && !HARMLESS.has(deed))) return;
-    switch (deed) {
+  /** @param forMs - How long the action's effect lasts, if it ends. */
+  perform(action: ActionName, site: Site, random: Random, forMs: number): void {
+    if (this.truth.isBeyondRepair || (this.truth.isBetweenClusters && !HARMLESS.has(action))) return;
+    switch (action) {
       case "init":
         return this.init(site);
       case "restart":
@@ -111,7 +111,7 @@ export class Operator {
         return this.startCopies([...this.truth.members.values()], random);
       case "mislead one":
       case "mislead all":
-        return this.mislead(site, deed === "mislead all", random, forMs);
+        return this.mislead(site, action === "mislead all", random, forMs);
       case "mix up":
         return this.mixUp(site, random, forMs);
       case "add":
@@ -175,9 +175,9 @@ export class Operator {
   }
 
   init(site: Site): void {
-    const isFirstInit = site.isTwin || this.truth.charters.length === 0;
+    const isFirstInit = site.isTwin || this.truth.clusters.length === 0;
     if (site.settings === undefined || (!isFirstInit && !this.mayRisk(undefined))) return;
-    if (!isFirstInit && site.volume.page?.charter === undefined) this.run.mark("second-init");
+    if (!isFirstInit && site.volume.admissionState?.cluster === undefined) this.run.mark("second-init");
     site.volume.isToldToFound = true;
     this.run.request(site.address, { type: "init" });
   }
@@ -191,19 +191,22 @@ export class Operator {
     this.run.after(forMs, () => turn(true));
   }
 
-  /** Does what a server and its supervisor do after a verdict: a volume that the cluster does not need is set aside. */
-  onVerdict(site: Site, { verdict, hasServed, charter }: Standing): void {
-    if (verdict?.type === "resumes") this.restart(site);
+  /** Does what a server and its supervisor do after a stop reason: a volume that the cluster does not need is set aside. */
+  onVerdict(site: Site, { stopReason, hasServed, cluster }: AdmissionStatus): void {
+    if (stopReason?.type === "resumes") this.restart(site);
     // A supervisor restarts a node that has stopped for its successor, before the operator gets round to emptying its volume.
-    if (verdict?.type === "recovered" && !this.supervised.has(site.volume)) {
+    if (stopReason?.type === "clusterReplacedMustExit" && !this.supervised.has(site.volume)) {
       this.supervised.add(site.volume);
       return this.restart(site);
     }
     // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty volume.
-    const isGivenUp = this.truth.former.has(charter?.id ?? "") && this.isMember(site);
-    const hasStopped = verdict !== undefined && verdict.type !== "outdated" && verdict.type !== "retired";
+    const isGivenUp = this.truth.former.has(cluster?.id ?? "") && this.isMember(site);
+    const hasStopped =
+      stopReason !== undefined && stopReason.type !== "outdated" && stopReason.type !== "clusterReplaced";
     const isUnneeded =
-      verdict?.type === "replaced" || (verdict?.type === "superseded" && !hasServed) || (isGivenUp && hasStopped);
+      stopReason?.type === "diskReplaced" ||
+      (stopReason?.type === "secondCluster" && !hasServed) ||
+      (isGivenUp && hasStopped);
     if (isUnneeded && !(site.isTwin && site.volume.isCopy)) this.empty(site, true);
   }
 
@@ -215,29 +218,29 @@ export class Operator {
       const { volume, settings } = site;
       const needsInit = settings.founding === "init" && this.truth.sites.every((each) => !isWaitingFounder(each));
       if (!this.mayLose(site) || (!needsInit && !this.mayRisk(site))) return;
-      if (this.truth.first === "" && volume.page !== undefined) this.run.mark("wiped-while-founding");
+      if (this.truth.first === "" && volume.admissionState !== undefined) this.run.mark("wiped-while-founding");
     }
     this.empty(site, false);
   }
 
   private damage(site: Site): void {
     // A server whose disk has never met another member does not start with a damaged log.
-    if (site.isTwin || !site.volume.page?.sightings.length || !this.mayLose(site)) return;
+    if (site.isTwin || !site.volume.admissionState?.lastSeen.length || !this.mayLose(site)) return;
     site.volume.isDamaged = true;
     this.restart(site);
   }
 
   private snapshot(site: Site): void {
-    if (site.volume.isIntact && site.volume.page?.charter?.id === this.truth.first) {
+    if (site.volume.isIntact && site.volume.admissionState?.cluster?.id === this.truth.first) {
       this.snapshots.set(site, site.volume.copy());
     }
   }
 
   private rollBack(site: Site): void {
     const snapshot = this.snapshots.get(site);
-    if (snapshot === undefined || !this.isMember(site) || snapshot.page!.name !== site.settings!.name) return;
+    if (snapshot === undefined || !this.isMember(site) || snapshot.admissionState!.name !== site.settings!.name) return;
     // A copy from a time when its member was the only voter needs nobody to accept it.
-    if (snapshot.page!.rosters.some(({ configuration }) => configuration.voters.length === 1)) return;
+    if (snapshot.admissionState!.memberships.some(({ configuration }) => configuration.voters.length === 1)) return;
     const isRefuted = this.othersOf(site).every((other) => this.truth.isRefutedBy(snapshot, other));
     if (!this.truth.isSettled || !this.mayLose(site) || !isRefuted) return;
     // A removed member may not have seen the later state, so it has to go.
@@ -251,7 +254,9 @@ export class Operator {
   private startCopies(originals: readonly Site[], random: Random): void {
     const { twins, first } = this.truth;
     if (this.detoursToCopies > 0 || twins.some(({ settings, volume }) => settings && !volume.isCopy)) return;
-    const copied = originals.filter((site) => site.volume.isIntact && site.volume.page?.charter?.id === first);
+    const copied = originals.filter(
+      (site) => site.volume.isIntact && site.volume.admissionState?.cluster?.id === first,
+    );
     const offset = random.below(Math.max(1, twins.length));
     const pairs = copied.slice(0, twins.length).map((site, i) => [site, twins[(offset + i) % twins.length]!] as const);
     for (const [site, twin] of pairs) {
@@ -267,14 +272,14 @@ export class Operator {
   /** Wipes as many founders as a second cluster needs, and cuts them off from the others for a while. */
   private wipeFounders(forMs: number): void {
     const { truth } = this;
-    const [charter] = truth.charters;
-    if (this.options.recklessness === "careful" || charter === undefined || !this.hasEverybodyServed) return;
+    const [cluster] = truth.clusters;
+    if (this.options.recklessness === "careful" || cluster === undefined || !this.hasEverybodyServed) return;
     const all = truth.sites.filter(({ settings }) => settings?.founders.includes(settings.name) === true);
     const { founders = [], founding } = all[0]?.settings ?? {};
     const wiped = founding === "majority" ? all.slice(0, (founders.length >> 1) + 1) : all;
     const others = [...truth.members.values()].filter((site) => !wiped.includes(site));
     if (!truth.isSettled || this.hasCopyAtAddress || !others.some(({ volume }) => volume.isIntact)) return;
-    if (!truth.survives(charter, wiped)) {
+    if (!truth.survives(cluster, wiped)) {
       if (this.options.recklessness !== "losesMajority") return;
       truth.isBeyondRepair = true;
     }
@@ -294,27 +299,36 @@ export class Operator {
     const { truth } = this;
     // A new disk has seen no state of the other disks, so it could not refuse an outdated one.
     if (this.hasCopyAtAddress) return false;
-    return truth.charters.every((charter) => truth.survives(charter, [site]) || truth.isStillborn(charter));
+    return truth.clusters.every((cluster) => truth.survives(cluster, [site]) || truth.isStillborn(cluster));
   }
 
   /** Whether the founders may be left as empty as they are, with that at `wiped` too. It notes a risk that it takes. */
   private mayRisk(wiped: Site | undefined): boolean {
     const { truth } = this;
-    if (truth.charters.length === 0 || !truth.couldFound(wiped)) return true;
+    if (truth.clusters.length === 0 || !truth.couldFound(wiped)) return true;
     if (this.options.recklessness === "careful" || !this.hasEverybodyServed) return false;
     return (truth.mayFoundAgain = true);
   }
 
-  /** A member that has never seen its cluster at work would yield to a second one (admission-A8). */
+  /** A member that has never seen a leader in its cluster would yield to a second one (admission-A8). */
   private get hasEverybodyServed(): boolean {
     const { members, first } = this.truth;
-    const pages = [...members.values()].map(({ volume }) => volume.page);
-    return first !== "" && pages.every((page) => page?.charter?.id === first && page.hasServed && page.isEntered);
+    const pages = [...members.values()].map(({ volume }) => volume.admissionState);
+    return (
+      first !== "" &&
+      pages.every(
+        (admissionState) =>
+          admissionState?.cluster?.id === first && admissionState.hasServed && admissionState.isAdmitted,
+      )
+    );
   }
 
   /** Whether an outdated copy that does not know it yet may answer at a member's address. */
   private get hasCopyAtAddress(): boolean {
-    return this.detoursToCopies > 0 || this.truth.sites.some(({ volume }) => volume.isCopy && !volume.page!.ban);
+    return (
+      this.detoursToCopies > 0 ||
+      this.truth.sites.some(({ volume }) => volume.isCopy && !volume.admissionState!.quarantine)
+    );
   }
 
   /** Whether the cluster might resume if it had fewer voters, because a copy answers in place of one of them. */
@@ -324,7 +338,7 @@ export class Operator {
 
   // Addresses.
 
-  /** Lets a member's address lead to the copy or the stranger that has its name, for one other member or for all. */
+  /** Lets a member's address lead to the copy or the foreign node that has its name, for one other member or for all. */
   private mislead(site: Site, isForAll: boolean, random: Random, forMs: number): void {
     const { truth } = this;
     const twin = truth.twins.find(({ settings }) => settings !== undefined && settings.name === site.settings?.name);
@@ -333,7 +347,7 @@ export class Operator {
     const one = others[random.below(others.length)]!;
     if (!twin.volume.isCopy) {
       for (const other of isForAll ? others : [one]) this.detour(other, site.address, twin.address, forMs);
-      // The strangers may have a wrong address for this cluster's member, too.
+      // The foreign nodes may have a wrong address for this cluster's member, too.
       if (random.chance(1, 2)) for (const each of truth.twins) this.detour(each, twin.address, site.address, forMs);
       return;
     }
@@ -392,7 +406,7 @@ export class Operator {
     if (this.needsEveryVoter) return;
     const { name } = site.settings!;
     truth.members.delete(name);
-    if (!truth.charters.every((charter) => truth.survives(charter, []))) truth.members.set(name, site);
+    if (!truth.clusters.every((cluster) => truth.survives(cluster, []))) truth.members.set(name, site);
   }
 
   /** Makes a voter a learner, or the reverse. */
@@ -402,7 +416,7 @@ export class Operator {
     const { name } = site.settings!;
     const toggle = (): unknown => truth.learners.delete(name) || truth.learners.add(name);
     toggle();
-    if (!truth.charters.every((charter) => truth.survives(charter, []))) toggle();
+    if (!truth.clusters.every((cluster) => truth.survives(cluster, []))) toggle();
   }
 
   /** Asks each group's leader for the next change that the group lacks. */
@@ -412,7 +426,7 @@ export class Operator {
     if (this.truth.isSettled) return;
     for (const { address } of this.truth.sites) {
       const host = this.run.process(address)?.host;
-      if (host?.standing?.charter?.id !== this.truth.first) continue;
+      if (host?.status?.cluster?.id !== this.truth.first) continue;
       for (const [group, { role, configuration }] of host.logs) {
         const changes = role === "leader" ? this.changesOf(configuration).slice(0, 1) : [];
         const request = { type: "reconfigure", changes, basedOn: undefined } as const;
@@ -446,5 +460,5 @@ export class Operator {
 }
 
 function isWaitingFounder({ volume }: Site): boolean {
-  return volume.isToldToFound && volume.page?.charter === undefined;
+  return volume.isToldToFound && volume.admissionState?.cluster === undefined;
 }

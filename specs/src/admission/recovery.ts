@@ -39,7 +39,7 @@ export class Recovery {
     this.operator = operator;
     this.commitIndexOf = commitIndexOf;
     this.patientUntil = run.now + PATIENCE_MS;
-    const [charter] = truth.charters;
+    const [cluster] = truth.clusters;
     operator.isDone = true;
     if (truth.first === "" || truth.isBeyondRepair) return;
     if (truth.learners.size > 0 && truth.isSettled && truth.committed.size === 1 && truth.proposed.length === 0) {
@@ -53,7 +53,7 @@ export class Recovery {
     // The best informed members go first, because the others then have the most to find out.
     const progress = ({ volume }: Site): number => volume.log.length;
     for (const site of [...truth.members.values()].toSorted((a, b) => progress(b) - progress(a))) {
-      if (truth.survives(charter!, [...this.minority!, site])) this.minority!.push(site);
+      if (truth.survives(cluster!, [...this.minority!, site])) this.minority!.push(site);
     }
     for (const group of truth.committed.keys()) this.marks.set(group, commitIndexOf(group));
   }
@@ -90,8 +90,8 @@ export class Recovery {
   private found(): string {
     const { truth, operator, run } = this;
     const [first] = truth.sites;
-    if (!first!.volume.isToldToFound && truth.charters.length === 0) operator.init(first!);
-    const isDoomed = truth.charters.length > 0 && truth.charters.every((charter) => truth.isStillborn(charter));
+    if (!first!.volume.isToldToFound && truth.clusters.length === 0) operator.init(first!);
+    const isDoomed = truth.clusters.length > 0 && truth.clusters.every((cluster) => truth.isStillborn(cluster));
     if (isDoomed && run.now >= this.patientUntil) {
       for (const site of truth.members.values()) operator.empty(site, false);
       this.patientUntil = run.now + PATIENCE_MS;
@@ -103,10 +103,10 @@ export class Recovery {
   private secondCluster(): string | undefined {
     const { truth, run, operator } = this;
     for (const [name, site] of truth.members) {
-      const { page } = site.volume;
-      if (page?.charter === undefined || page.charter.id === truth.first) continue;
-      if (truth.former.has(page.charter.id)) return `${name} still belongs to a cluster that was given up`;
-      if (page.ban === undefined) return `${name} still belongs to a second cluster`;
+      const { admissionState } = site.volume;
+      if (admissionState?.cluster === undefined || admissionState.cluster.id === truth.first) continue;
+      if (truth.former.has(admissionState.cluster.id)) return `${name} still belongs to a cluster that was given up`;
+      if (admissionState.quarantine === undefined) return `${name} still belongs to a second cluster`;
       if (truth.isBeyondRepair) continue;
       // The second cluster may go on among removed founders, because the first one does not list them.
       operator.dismissFormerMembers();
@@ -121,9 +121,10 @@ export class Recovery {
     const { truth, run } = this;
     if (!truth.isSettled) return "a change of members is not complete";
     for (const [name, site] of truth.members) {
-      // A copy that knows none of the present members does not believe that it is outdated (admission-A5).
-      const { isCopy, page } = site.volume;
-      const known = page?.rosters.flatMap(({ configuration }) => members(configuration).map(nameOf)) ?? [];
+      // A copy that knows none of the present members cannot learn that it is outdated (admission-A5).
+      const { isCopy, admissionState } = site.volume;
+      const known =
+        admissionState?.memberships.flatMap(({ configuration }) => members(configuration).map(nameOf)) ?? [];
       if (isCopy && !known.some((other) => other !== name && truth.members.has(other))) this.operator.empty(site, true);
     }
     for (const [name, { address, settings, volume }] of truth.members) {

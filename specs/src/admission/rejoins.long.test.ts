@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { pageCodec } from "@quorate/consensus/admission";
+import { persistentStateCodec } from "@quorate/consensus/admission";
 import { encode } from "@quorate/kernel";
 import { decodeRun, play, type Subject } from "@quorate/lab";
 
@@ -16,7 +16,7 @@ const REJOIN_MS = 3000;
 const SLACK_BYTES = 24;
 
 for (const [engine, name] of ["raft", "paxos", "zab"].entries()) {
-  test(`after a hundred rejoins on ${name}, a page is no larger than after ten, and a member may still fail`, () => {
+  test(`after a hundred rejoins on ${name}, a persistent state is no larger than after ten, and a member may still fail`, () => {
     const wipes = Array.from({ length: REJOINS }, (_, i) => `${(i + 2) * REJOIN_MS}.ask.m${(i % 3) + 1}.${i + 1}.wipe`);
     const endMs = (REJOINS + 2) * REJOIN_MS;
     const actions = ["2000.ask.m1.0.add-group.0", ...wipes, `${endMs}.calm.down.m1.m2.m3`].join("~");
@@ -29,10 +29,10 @@ for (const [engine, name] of ["raft", "paxos", "zab"].entries()) {
         opened: (simulation) => (clock = simulation),
         persisted(_node, record) {
           const { stored } = record as MachineVocabulary["Record"]; // The lab's spectators know no subject's types.
-          if (stored.type !== "page") return;
+          if (stored.type !== "admissionState") return;
           const period = clock.now < 12 * REJOIN_MS ? "early" : "late";
-          largest[period] = Math.max(largest[period], encode(pageCodec, stored.page).length);
-          if (stored.page.isEntered) disks.add(stored.page.diskId);
+          largest[period] = Math.max(largest[period], encode(persistentStateCodec, stored.admissionState).length);
+          if (stored.admissionState.isAdmitted) disks.add(stored.admissionState.diskId);
         },
       },
     });

@@ -13,12 +13,12 @@ import {
   virtualLog,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
-import type { Contact, FoundingRule, Origin, Page } from "@quorate/consensus/admission";
+import type { Contact, FoundingRule, Origin, PersistentState } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
 export interface NodeSettings {
   readonly name: NodeId;
-  readonly seed: string;
+  readonly clusterToken: string;
   /** The members that the node is told about, including itself. An address is the id of a machine. */
   readonly contacts: readonly Contact[];
   readonly founders: readonly NodeId[];
@@ -28,19 +28,19 @@ export interface NodeSettings {
 
 /** A record of the admission process, or of a group's log. */
 export type Stored =
-  | { readonly type: "page"; readonly page: Page }
+  | { readonly type: "admissionState"; readonly admissionState: PersistentState }
   | { readonly type: "log"; readonly group: number; readonly record: VirtualLogVocabulary["Record"] }
   /** The entries up to `index` are committed. A replica stores this too (replica-S26). */
   | { readonly type: "committed"; readonly group: number; readonly index: Index };
 
 /** The durable content of a data directory, together with what only the simulation knows about it. */
 export class Volume {
-  page: Page | undefined;
+  admissionState: PersistentState | undefined;
   /** The records of all groups. Their number is the log's position. */
   log: Extract<Stored, { type: "log" }>[] = [];
   /** The stored commit index of each group. */
   committed: Map<number, Index> = new Map();
-  /** Whether the log cannot be read. The page still can. */
+  /** Whether the log cannot be read. The persistent state still can. */
   isDamaged = false;
   /** Whether an operator has run `init` on it. */
   isToldToFound = false;
@@ -62,15 +62,15 @@ export class Volume {
   keep(run: string, count: number, stored: Stored): void {
     if (run !== this.writer.run || count !== this.writer.count + 1) return;
     this.writer.count = count;
-    if (stored.type === "page") this.page = stored.page;
+    if (stored.type === "admissionState") this.admissionState = stored.admissionState;
     else if (stored.type === "log") this.log.push(stored);
     else this.committed.set(stored.group, stored.index);
   }
 
   /** Takes a snapshot of the volume, as a cloud provider does while the node runs. */
   copy(): Volume {
-    const { page, log, committed, isJoiner, restored } = this;
-    const content = { page, log: [...log], committed: new Map(committed), isJoiner, restored };
+    const { admissionState, log, committed, isJoiner, restored } = this;
+    const content = { admissionState, log: [...log], committed: new Map(committed), isJoiner, restored };
     return Object.assign(new Volume(), content, { isCopy: true });
   }
 
@@ -91,7 +91,7 @@ export class Volume {
 /** The place of one machine. A change of the settings or the volume takes effect at the node's next start. */
 export class Site {
   readonly address: NodeId;
-  /** Whether the machine is there for a copy or a stranger, and not for a member of the cluster under test. */
+  /** Whether the machine is there for a copy or a foreign node, and not for a member of the cluster under test. */
   readonly isTwin: boolean;
   /** It is undefined while no node is installed. */
   settings: NodeSettings | undefined;

@@ -3,13 +3,13 @@
  * an operator mistreats the nodes' volumes and addresses in addition to the lab's usual faults.
  */
 
-import { Admission, type FoundingRule, type Page } from "@quorate/consensus/admission";
+import { Admission, type FoundingRule, type Knowledge } from "@quorate/consensus/admission";
 import { BoundedMap, type Format, plainText } from "@quorate/kernel";
 import type { Cluster, Parameters, RunView, Settings, Subject } from "@quorate/lab";
 
 import { admissionBugs } from "./bugs.ts";
 import { Machine, type World } from "./machine.ts";
-import type { Deed } from "./operator.ts";
+import type { ActionName } from "./operator.ts";
 import { type NodeSettings, Site } from "./site.ts";
 import { Truth } from "./truth.ts";
 import type { Frame, MachineVocabulary } from "./vocabulary.ts";
@@ -28,12 +28,12 @@ const parameters: Parameters = {
   ),
   unasked: choice("1: a cluster whose volumes were all rolled back resumes without an operator", [0, 1]),
   twins: choice(
-    "other machines run 1: copies; 2: a cluster with the same names; 3: one with another seed",
+    "other machines run 1: copies; 2: a cluster with the same names; 3: one with another cluster token",
     [0, 1, 1, 2, 3],
   ),
   refounds: choice("1: enough founders are wiped to found again; 2: even if the majority is lost", [0, 0, 0, 1, 2]),
-  deedMs: {
-    summary: "mean interval between an operator's deeds",
+  actionMs: {
+    summary: "mean interval between an operator's actions",
     fallback: 300,
     min: 1,
     max: 60_000,
@@ -48,21 +48,22 @@ const COPIES = 3;
 
 const format: Format<MachineVocabulary, Machine> = {
   message: frameText,
-  record: ({ stored }) => (stored.type === "page" ? `page ${pageText(stored.page)}` : plainText(stored)),
+  record: ({ stored }) =>
+    stored.type === "admissionState" ? `state ${stateText(stored.admissionState)}` : plainText(stored),
   request: plainText,
   response: plainText,
   output(output) {
     if (output.type === "committed") return `committed g${output.group} ${output.index + output.entries.length - 1}`;
     if (output.type === "started") return `started g${output.group} ${output.initial?.voters.join(" ") ?? ""}`;
-    const { diskId, peers, wait, verdict, replacements } = output.standing;
-    const accepts = peers.map(({ name, run, objection }) => `${name}:${objection ?? (run || "-")}`);
-    return `standing ${plainText({ diskId, accepts, wait, verdict, replacements })}`;
+    const { diskId, peers, wait, stopReason, replacements } = output.status;
+    const accepts = peers.map(({ name, run, mismatch }) => `${name}:${mismatch ?? (run || "-")}`);
+    return `status ${plainText({ diskId, accepts, wait, stopReason, replacements })}`;
   },
   note: plainText,
   state({ host }) {
     if (host === undefined) return "off";
     const groups = [...host.running.keys()].map((group) => `g${group}:${host.logs.get(group)!.role}`);
-    return [host.standing?.diskId || host.settings.name, host.run, host.standing?.verdict?.type ?? [], groups]
+    return [host.status?.diskId || host.settings.name, host.run, host.status?.stopReason?.type ?? [], groups]
       .flat()
       .join(" ");
   },
@@ -71,7 +72,7 @@ const format: Format<MachineVocabulary, Machine> = {
 export const admission: Subject<MachineVocabulary, Machine> = {
   name: "admission",
   version: 3,
-  summary: "who may found, vote and rejoin: wiped, copied and rolled-back disks, strangers, changing members",
+  summary: "who may found, vote and rejoin: wiped, copied and rolled-back disks, foreign nodes, changing members",
   parameters,
   invariants: () => INVARIANTS,
   marks: MARKS,
@@ -98,7 +99,14 @@ function open(settings: Settings, bug: string | undefined): Cluster<MachineVocab
   };
   const recklessness = (["careful", "foundsAgain", "losesMajority"] as const)[settings["refounds"]!]!;
   const { engine, resumesUnasked } = world;
-  const options = { engine, resumesUnasked, deeds: deedsOf(settings), deedMs: settings["deedMs"]!, recklessness, runs };
+  const options = {
+    engine,
+    resumesUnasked,
+    actions: actionsOf(settings),
+    actionMs: settings["actionMs"]!,
+    recklessness,
+    runs,
+  };
   return {
     nodes: [...sites.keys()],
     // The lab cannot tell which machines are a majority, so the workload decides which of them may be lost.
@@ -110,17 +118,17 @@ function open(settings: Settings, bug: string | undefined): Cluster<MachineVocab
   };
 }
 
-/** The members' machines are m1, m2 and so on, and those for copies or strangers t1, t2 and so on. */
+/** The members' machines are m1, m2 and so on, and those for copies or foreign nodes t1, t2 and so on. */
 function sitesOf(settings: Settings): readonly Site[] {
   const { nodes = 0, changes = 0, twins = 0 } = settings;
   const founding = (["init", "all", "majority"] satisfies FoundingRule[])[settings["founding"]!]!;
   const founders = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
-  const cluster = (prefix: string, seed: string, machines: number, isFounded: boolean): readonly Site[] => {
+  const cluster = (prefix: string, clusterToken: string, machines: number, isFounded: boolean): readonly Site[] => {
     const contacts = founders.map((name, i) => ({ name, address: `${prefix}${i + 1}` }));
     return Array.from({ length: machines }, (_, i) => {
       const name = isFounded ? founders[i] : undefined;
       const own: NodeSettings | undefined =
-        name === undefined ? name : { name, seed, contacts, founders, founding, groups: [1] };
+        name === undefined ? name : { name, clusterToken, contacts, founders, founding, groups: [1] };
       return new Site(`${prefix}${i + 1}`, prefix === "t", own);
     });
   };
@@ -130,19 +138,31 @@ function sitesOf(settings: Settings): readonly Site[] {
   ];
 }
 
-function deedsOf({ losses = 0, changes = 0, twins = 0, refounds = 0, disasters = 0 }: Settings): readonly Deed[] {
+function actionsOf({
+  losses = 0,
+  changes = 0,
+  twins = 0,
+  refounds = 0,
+  disasters = 0,
+}: Settings): readonly ActionName[] {
   // A fork is checked with one group, because a cluster with several resumes from one disk for all of them.
-  const deeds: Deed[] = ["init", "restart", "switch off", disasters === 4 ? "boot late" : "add group", "mix up"];
-  if (losses >= 1) deeds.push("wipe", "wipe", "wipe");
-  if (losses >= 2) deeds.push("damage", "snapshot", "snapshot", "roll back", "roll back", "roll back");
-  if (changes >= 1) deeds.push("add", "add", "add", "remove", "remove", "remove");
-  if (changes === 2) deeds.push("change role", "change role", "change role");
-  if (disasters % 2 === 1) deeds.push("restore", "recover");
-  if (disasters === 2 || disasters === 3) deeds.push("roll back all", "roll back all");
-  if (twins === 1) deeds.push("copy one", "copy all");
-  if (twins >= 1) deeds.push("mislead one", "mislead one", "mislead one", "mislead all");
-  if (refounds >= 1) deeds.push("wipe founders");
-  return deeds;
+  const actions: ActionName[] = [
+    "init",
+    "restart",
+    "switch off",
+    disasters === 4 ? "boot late" : "add group",
+    "mix up",
+  ];
+  if (losses >= 1) actions.push("wipe", "wipe", "wipe");
+  if (losses >= 2) actions.push("damage", "snapshot", "snapshot", "roll back", "roll back", "roll back");
+  if (changes >= 1) actions.push("add", "add", "add", "remove", "remove", "remove");
+  if (changes === 2) actions.push("change role", "change role", "change role");
+  if (disasters % 2 === 1) actions.push("restore", "recover");
+  if (disasters === 2 || disasters === 3) actions.push("roll back all", "roll back all");
+  if (twins === 1) actions.push("copy one", "copy all");
+  if (twins >= 1) actions.push("mislead one", "mislead one", "mislead one", "mislead all");
+  if (refounds >= 1) actions.push("wipe founders");
+  return actions;
 }
 
 /** Describes a parameter whose values stand for alternatives. A value that is repeated is chosen more often. */
@@ -157,15 +177,15 @@ function frameText(frame: Frame): string {
   }
   const { message } = frame;
   if (message.type !== "report") return plainText(message);
-  const { run, to, accepts, entrants, answers, abstains } = message;
-  return `report ${run} ${pageText(message)} ${plainText({ to, accepts, entrants, answers, abstains })}`;
+  const { run, to, accepts, proposedIds, answers, isQuarantined } = message;
+  return `report ${run} ${stateText(message)} ${plainText({ to, accepts, proposedIds, answers, isQuarantined })}`;
 }
 
-function pageText({ name, diskId, charter, view, rosters }: Omit<Page, "isEntered" | "ban">): string {
-  if (charter === undefined)
+function stateText({ name, diskId, cluster, view, memberships }: Knowledge): string {
+  if (cluster === undefined)
     return `${name} view ${view.map((founder) => `${founder.name}.${founder.round}`).join(" ")}`;
-  const lists = rosters.map(({ group, index, configuration: { voters, learners } }) => {
+  const lists = memberships.map(({ group, index, configuration: { voters, learners } }) => {
     return `g${group}@${index}[${[...voters, ...learners.map((id) => `(${id})`)].join(" ")}]`;
   });
-  return `${diskId || name} of ${charter.id.slice(-4)} ${lists.join(" ")}`;
+  return `${diskId || name} of ${cluster.id.slice(-4)} ${lists.join(" ")}`;
 }

@@ -12,7 +12,7 @@ import {
   isQuorum,
   type VirtualLog,
 } from "@quorate/consensus";
-import { type Charter, isVacancy, listedId, nameOf, type Page } from "@quorate/consensus/admission";
+import { type ClusterIdentity, isVacancy, listedId, nameOf, type PersistentState } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Site, Volume } from "./site.ts";
@@ -23,7 +23,7 @@ interface Known {
 }
 
 export class Truth {
-  /** The sites of the cluster under test. `twins` has those for copies and strangers. */
+  /** The sites of the cluster under test. `twins` has those for copies and foreign nodes. */
   readonly sites: readonly Site[];
   readonly twins: readonly Site[];
   /** The id of the first cluster that has had a leader since the operator last gave one up, or "". */
@@ -92,9 +92,11 @@ export class Truth {
 
   /** The first configurations that members have proposed for groups which have committed nothing yet (admission-A7). */
   get proposed(): readonly Configuration[] {
-    const pages = [...this.members.values()].flatMap(({ volume }) => volume.page ?? []);
-    const rosters = pages.flatMap((page) => (page.charter?.id === this.first ? page.rosters : []));
-    return rosters.filter(({ group }) => !this.committed.has(group)).map(({ initial }) => initial);
+    const pages = [...this.members.values()].flatMap(({ volume }) => volume.admissionState ?? []);
+    const memberships = pages.flatMap((admissionState) =>
+      admissionState.cluster?.id === this.first ? admissionState.memberships : [],
+    );
+    return memberships.filter(({ group }) => !this.committed.has(group)).map(({ initial }) => initial);
   }
 
   /** Whether every group has committed the members that the operator wants. */
@@ -109,9 +111,11 @@ export class Truth {
     });
   }
 
-  /** The charters that may still matter: that of the first cluster, or all of them while none has had a leader. */
-  get charters(): readonly Charter[] {
-    const all = this.sites.flatMap(({ volume }) => volume.page?.charter ?? []).filter(({ id }) => !this.former.has(id));
+  /** The cluster identities that may still matter: that of the first cluster, or all of them while none has had a leader. */
+  get clusters(): readonly ClusterIdentity[] {
+    const all = this.sites
+      .flatMap(({ volume }) => volume.admissionState?.cluster ?? [])
+      .filter(({ id }) => !this.former.has(id));
     return this.first === "" ? all : all.filter(({ id }) => id === this.first).slice(0, 1);
   }
 
@@ -119,35 +123,35 @@ export class Truth {
    * Whether the cluster would still have a majority of intact volumes without those at `lost`, in every configuration
    * that is in force or is about to be.
    */
-  survives(charter: Charter, lost: readonly Site[]): boolean {
+  survives(cluster: ClusterIdentity, lost: readonly Site[]): boolean {
     const isIntact = (id: NodeId): boolean => {
       const site = this.members.get(nameOf(id));
       if (site === undefined || lost.includes(site) || !site.volume.isIntact) return false;
-      return idOf(site.volume, charter) === id && this.isEntered(id);
+      return idOf(site.volume, cluster) === id && this.isAdmitted(id);
     };
     const known = this.needed;
     const wanted = (ids: readonly NodeId[]): readonly NodeId[] => {
       return ids.filter((id) => this.members.has(nameOf(id)) && !this.learners.has(nameOf(id)));
     };
-    return (known.length > 0 ? known : [initialConfiguration({ voters: charter.founders })]).every((configuration) => {
+    return (known.length > 0 ? known : [initialConfiguration({ voters: cluster.founders })]).every((configuration) => {
       const { voters, learners, promotable } = configuration;
       // A learner that has a disk may be promoted at any moment, even if it has just lost that disk.
       const rising = learners.filter((id) => promotable.includes(id) || !this.learners.has(nameOf(id)));
-      const entered = rising.filter((id) => (id !== nameOf(id) || !promotable.includes(id)) && !isVacancy(id));
-      const coming = [voters, wanted(voters)].flatMap((ids) => [ids].concat(entered.map((id) => ids.concat(id))));
+      const admitted = rising.filter((id) => (id !== nameOf(id) || !promotable.includes(id)) && !isVacancy(id));
+      const coming = [voters, wanted(voters)].flatMap((ids) => [ids].concat(admitted.map((id) => ids.concat(id))));
       return (
         isQuorum(configuration, isIntact) && coming.every((ids) => isQuorum({ voters: ids, outgoing: [] }, isIntact))
       );
     });
   }
 
-  /** Whether a charter has lost its majority before any cluster has had a leader. */
-  isStillborn(charter: Charter): boolean {
-    return this.first === "" && !this.survives(charter, []);
+  /** Whether a cluster identity has lost its majority before any cluster has had a leader. */
+  isStillborn(cluster: ClusterIdentity): boolean {
+    return this.first === "" && !this.survives(cluster, []);
   }
 
-  /** Whether every group has entered a disk. Until then, one of them may yet commit an earlier disk of the same member. */
-  isEntered(id: NodeId): boolean {
+  /** Whether every group has admitted a disk. Until then, one of them may yet commit an earlier disk of the same member. */
+  isAdmitted(id: NodeId): boolean {
     return [...this.committed.values()].every(
       ({ configuration }) => (listedId(configuration, nameOf(id)) ?? id) === id,
     );
@@ -157,7 +161,7 @@ export class Truth {
   couldFound(wiped?: Site): boolean {
     const empty = this.sites.filter((site) => {
       const { settings, volume } = site;
-      const isEmpty = site === wiped || (!volume.isJoiner && !this.charters.some((each) => belongs(volume, each)));
+      const isEmpty = site === wiped || (!volume.isJoiner && !this.clusters.some((each) => belongs(volume, each)));
       return isEmpty && settings?.founders.includes(settings.name) === true;
     });
     const { founders = [], founding } = empty[0]?.settings ?? {};
@@ -166,30 +170,32 @@ export class Truth {
 
   /** Whether a member has stored the proof that a copy is outdated: a later state of its disk, or a later disk. */
   isRefutedBy(copy: Volume, member: Pick<Site, "volume">): boolean {
-    const [copied, page] = [copy.page, member.volume.page];
-    if (copied === undefined || page?.charter?.id !== this.first) return false;
+    const [copied, admissionState] = [copy.admissionState, member.volume.admissionState];
+    if (copied === undefined || admissionState?.cluster?.id !== this.first) return false;
     const { directory, starts } = copied.disk;
-    const hasSeenLater = page.sightings.some(({ diskId, state }) => {
-      if (diskId !== copied.diskId || state.directory !== directory) return false;
-      return state.starts > starts || (state.starts === starts && state.position > copy.log.length);
+    const hasSeenLater = admissionState.lastSeen.some(({ diskId, progress }) => {
+      if (diskId !== copied.diskId || progress.directory !== directory) return false;
+      return progress.starts > starts || (progress.starts === starts && progress.position > copy.log.length);
     });
-    // A member forgets the sightings of a disk that no group lists.
-    const isListed = page.rosters.some(({ configuration }) => listedId(configuration, copied.name) === copied.diskId);
-    return (hasSeenLater && isListed) || (copied.isEntered && listsLater(page, copied));
+    // A member forgets the last seen positions of a disk that no group lists.
+    const isListed = admissionState.memberships.some(
+      ({ configuration }) => listedId(configuration, copied.name) === copied.diskId,
+    );
+    return (hasSeenLater && isListed) || (copied.isAdmitted && listsLater(admissionState, copied));
   }
 }
 
-function belongs({ page }: Volume, charter: Charter): boolean {
-  return page?.charter?.id === charter.id;
+function belongs({ admissionState }: Volume, cluster: ClusterIdentity): boolean {
+  return admissionState?.cluster?.id === cluster.id;
 }
 
-/** Returns the id under which a volume votes in a cluster. A founder has one even before it has heard of the charter. */
-function idOf(volume: Volume, charter: Charter): NodeId | undefined {
-  const { page } = volume;
-  if (page?.charter !== undefined) return belongs(volume, charter) ? page.diskId : undefined;
-  return charter.disks.find(({ directory }) => directory === page?.disk.directory)?.name;
+/** Returns the id under which a volume votes in a cluster. A founder has one even before it has heard of the cluster identity. */
+function idOf(volume: Volume, cluster: ClusterIdentity): NodeId | undefined {
+  const { admissionState } = volume;
+  if (admissionState?.cluster !== undefined) return belongs(volume, cluster) ? admissionState.diskId : undefined;
+  return cluster.disks.find(({ directory }) => directory === admissionState?.disk.directory)?.name;
 }
 
-function listsLater({ rosters }: Page, { name, diskId }: Page): boolean {
-  return rosters.every(({ configuration }) => (listedId(configuration, name) ?? "") > diskId);
+function listsLater({ memberships }: PersistentState, { name, diskId }: PersistentState): boolean {
+  return memberships.every(({ configuration }) => (listedId(configuration, name) ?? "") > diskId);
 }

@@ -9,7 +9,7 @@ import type {
   SnapshotMeta,
   VirtualLogVocabulary,
 } from "@quorate/consensus";
-import type { AdmissionMessage, Standing } from "@quorate/consensus/admission";
+import type { AdmissionMessage, AdmissionStatus } from "@quorate/consensus/admission";
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
 import type { Stored } from "./site.ts";
@@ -38,7 +38,7 @@ export type MachineRequest =
   | { readonly type: "log"; readonly group: number; readonly request: LogRequest };
 
 export type MachineOutput =
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "status"; readonly status: AdmissionStatus }
   | { readonly type: "started"; readonly group: number; readonly initial: Configuration | undefined }
   | { readonly type: "committed"; readonly group: number; readonly index: Index; readonly entries: readonly Entry[] };
 

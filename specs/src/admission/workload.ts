@@ -1,10 +1,10 @@
 /**
- * Drives a simulated cluster with writes and an operator's deeds, and checks the invariants of
+ * Drives a simulated cluster with writes and an operator's actions, and checks the invariants of
  * `protocols/consensus/src/admission/PROTOCOL.md` against the {@link Truth}.
  */
 
 import { type Configuration, type LogResponse, members } from "@quorate/consensus";
-import { listedId, nameOf, type Standing } from "@quorate/consensus/admission";
+import { listedId, nameOf, type AdmissionStatus } from "@quorate/consensus/admission";
 import {
   type BoundedMap,
   type Broken,
@@ -19,7 +19,7 @@ import { type Mark, RunError, type RunView, type Settled, type Workload } from "
 
 import type { Host } from "./host.ts";
 import type { Machine } from "./machine.ts";
-import { type Deed, DEEDS, Operator, type OperatorOptions } from "./operator.ts";
+import { type ActionName, ACTIONS, Operator, type OperatorOptions } from "./operator.ts";
 import { Recovery } from "./recovery.ts";
 import type { Site, Volume } from "./site.ts";
 import type { Truth } from "./truth.ts";
@@ -32,12 +32,15 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "admission-I4", sentence: "every group begins with one configuration" },
   {
     name: "admission-I5",
-    sentence: "no member accepts a stranger, a copy that runs elsewhere, or one that it can refute",
+    sentence: "no member accepts a foreign node, a copy that runs elsewhere, or one that it can refute",
   },
-  { name: "admission-I6", sentence: "no stranger, copy or younger cluster makes an intact member stop" },
+  { name: "admission-I6", sentence: "no foreign node, copy or younger cluster makes an intact member stop" },
   { name: "admission-I7", sentence: "data is set aside only after every group has committed its replacement" },
   { name: "admission-I8", sentence: "what a disk stores does not grow with the number of rejoins" },
-  { name: "admission-I9", sentence: "a disk with a first state belongs only to a cluster that began with that state" },
+  {
+    name: "admission-I9",
+    sentence: "a disk with an initial state belongs only to a cluster that began with that state",
+  },
   { name: "admission-I10", sentence: "a cluster resumes once, when all voters are present and most were rolled back" },
   { name: "admission-I11", sentence: "a disk that has met its cluster's successor never takes part in a group again" },
   { name: "admission-detected-fork", sentence: "if a fork can be detected, the writes since the restore are kept" },
@@ -58,16 +61,16 @@ export const MARKS: readonly Mark[] = [
   { name: "learner-off", text: "a new group is added while the learners are switched off" },
   { name: "restored", text: "a backup is restored on the members" },
   { name: "rejoined-successor", text: "a wiped founder rejoins a cluster that was restored, recovered or resumed" },
-  { name: "recovered", text: "a node finds that a recovered cluster has replaced its own" },
-  { name: "retired", text: "a node of a replaced cluster stays up without serving" },
+  { name: "clusterReplacedMustExit", text: "a node finds that a recovered cluster has replaced its own" },
+  { name: "clusterReplaced", text: "a node of a replaced cluster stays up without serving" },
   { name: "resumes", text: "a cluster resumes after all volumes were rolled back" },
-  { name: "otherState", text: "a restored disk meets a node with another first state" },
+  { name: "otherState", text: "a restored disk meets a node with another initial state" },
   { name: "outdated", text: "a disk finds that it is outdated" },
-  { name: "replaced", text: "a disk finds that every group has replaced it" },
+  { name: "diskReplaced", text: "a disk finds that every group has replaced it" },
   { name: "removed", text: "a node finds that it has been removed" },
-  { name: "superseded", text: "a node finds that it belongs to a second cluster" },
+  { name: "secondCluster", text: "a node finds that it belongs to a second cluster" },
   { name: "otherName", text: "a member's address leads to a node with another name" },
-  { name: "otherSeed", text: "a member's address leads to a node with another seed" },
+  { name: "otherToken", text: "a member's address leads to a node with another cluster token" },
   { name: "otherCluster", text: "a member's address leads to a member of another cluster" },
   { name: "otherAddresses", text: "an empty disk meets a cluster that has the same names at other addresses" },
   { name: "outdatedDisk", text: "a member's address leads to an outdated disk" },
@@ -75,17 +78,17 @@ export const MARKS: readonly Mark[] = [
 
 /** Clients write at most this often, because the steps are better spent on more runs. */
 const WRITE_MS = 60;
-/** The mean interval between deeds until the cluster has a leader. Founding takes only a few round trips. */
-const FOUNDING_DEED_MS = 30;
-/** The longest that the effect of a deed lasts. */
+/** The mean interval between actions until the cluster has a leader. Founding takes only a few round trips. */
+const FOUNDING_ACTION_MS = 30;
+/** The longest that the effect of an action lasts. */
 const EFFECT_MS = 3000;
-/** A page may mention this many disks of one member in a list: one for each of two groups, and one that waits. */
+/** A persistent state may mention this many disks of one member in a list: one for each of two groups, and one that waits. */
 const MOST_DISKS = 3;
 
 export interface WorkloadOptions extends OperatorOptions {
-  /** The deeds to choose from. Those that are listed several times are chosen more often. */
-  readonly deeds: readonly Deed[];
-  readonly deedMs: number;
+  /** The actions to choose from. Those that are listed several times are chosen more often. */
+  readonly actions: readonly ActionName[];
+  readonly actionMs: number;
   /** The site and the volume of each run. */
   readonly runs: BoundedMap<string, { readonly site: Site; readonly volume: Volume }>;
 }
@@ -100,8 +103,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   private readonly holders: Map<string, Volume> = new Map();
   private readonly begun: WeakMap<Host, Map<number, Configuration>> = new WeakMap();
   /** The volumes with data whose nodes have met their cluster's successor. */
-  private readonly retired: WeakSet<Volume> = new WeakSet();
-  private nextDeedAt = 0;
+  private readonly ofReplacedCluster: WeakSet<Volume> = new WeakSet();
+  private nextActionAt = 0;
   private nextWriteAt = 0;
   /** It exists once the faults have ended. */
   private recovery: Recovery | undefined;
@@ -114,18 +117,18 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     this.sites = new Map([...truth.sites, ...truth.twins].map((site) => [site.address, site]));
   }
 
-  /** @param words - A deed, and optionally the milliseconds for which its effect lasts. */
+  /** @param words - An action, and optionally the milliseconds for which its effect lasts. */
   ask(op: number, random: Random, node: NodeId, words?: readonly string[]): MachineRequest | undefined {
     const { now } = this.run;
     if (words !== undefined && words[0] !== "write") {
-      const deed = DEEDS.find((each) => each === words[0]);
-      if (deed === undefined)
-        throw new RunError(`an operation is write, or one of ${DEEDS.join(", ")}, with - for a space`);
-      this.operator.perform(deed, this.sites.get(node)!, random, Number(words[1] ?? EFFECT_MS));
+      const action = ACTIONS.find((each) => each === words[0]);
+      if (action === undefined)
+        throw new RunError(`an operation is write, or one of ${ACTIONS.join(", ")}, with - for a space`);
+      this.operator.perform(action, this.sites.get(node)!, random, Number(words[1] ?? EFFECT_MS));
       return undefined;
     }
     if (words === undefined && this.recovery === undefined) {
-      if (now >= this.nextDeedAt) this.doSomething(random, node);
+      if (now >= this.nextActionAt) this.doSomething(random, node);
       if (now < this.nextWriteAt) return undefined;
     }
     this.nextWriteAt = now + WRITE_MS;
@@ -136,20 +139,20 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   }
 
   private doSomething(random: Random, node: NodeId): void {
-    const { deeds, deedMs } = this.options;
+    const { actions, actionMs } = this.options;
     const { truth, operator, run } = this;
-    const isFirst = this.nextDeedAt === 0;
-    const isFounding = truth.first === "" && run.now < (truth.charters.length > 0 ? 5000 : 100);
-    this.nextDeedAt = run.now + random.below(2 * (isFounding ? FOUNDING_DEED_MS : deedMs));
+    const isFirst = this.nextActionAt === 0;
+    const isFounding = truth.first === "" && run.now < (truth.clusters.length > 0 ? 5000 : 100);
+    this.nextActionAt = run.now + random.below(2 * (isFounding ? FOUNDING_ACTION_MS : actionMs));
     const among = random.chance(3, 4) ? [...truth.members.values()] : [...this.sites.values()];
     const site = random.chance(1, 4) ? this.sites.get(node)! : among[random.below(among.length)]!;
     if (isFirst && random.chance(1, 3)) return operator.switchOff(site, random.below(EFFECT_MS));
     const isInitDue = truth.first === "" && random.chance(1, 3);
     if (isInitDue) for (const twin of truth.twins.slice(0, 1)) operator.init(twin);
-    const deed = isInitDue ? "init" : deeds[random.below(deeds.length)]!;
+    const action = isInitDue ? "init" : actions[random.below(actions.length)]!;
     // A member that is away for long misses several changes of members.
-    const longestMs = deed === "switch off" && !isFounding && random.chance(1, 4) ? 5 * EFFECT_MS : EFFECT_MS;
-    operator.perform(deed, site, random, random.below(random.chance(1, 2) ? 300 : longestMs));
+    const longestMs = action === "switch off" && !isFounding && random.chance(1, 4) ? 5 * EFFECT_MS : EFFECT_MS;
+    operator.perform(action, site, random, random.below(random.chance(1, 2) ? 300 : longestMs));
   }
 
   answered(_op: number, response: LogResponse): Settled {
@@ -177,8 +180,8 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
 
   stepped(node: NodeId, { host }: Machine): Broken | undefined {
     const { truth } = this;
-    if (host?.standing === undefined || this.sites.get(node)!.isTwin) return undefined;
-    const clusterId = host.standing.charter?.id ?? "";
+    if (host?.status === undefined || this.sites.get(node)!.isTwin) return undefined;
+    const clusterId = host.status.cluster?.id ?? "";
     if (truth.former.has(clusterId) || this.operator.disasters.lateBoot !== undefined) return undefined;
     for (const group of host.running.keys()) {
       const log = host.logs.get(group)!;
@@ -191,17 +194,20 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   }
 
   persisted(node: NodeId, { stored }: MachineVocabulary["Record"]): void {
-    if (stored.type !== "page") return;
-    const { rosters, sightings, charter, disk } = stored.page;
-    const taken = new Set([disk, ...(charter?.disks ?? [])].map(({ directory }) => directory));
-    for (const { volume } of charter === undefined ? [] : this.truth.sites) {
-      const { state } = volume.restored?.origin ?? charter!.origin;
-      if (state === charter!.origin.state || !taken.has(volume.page?.disk.directory ?? "")) continue;
-      this.fail("admission-I9", `${volume.page!.name} has ${state}, but is in a cluster of ${charter!.origin.state}`);
+    if (stored.type !== "admissionState") return;
+    const { memberships, lastSeen, cluster, disk } = stored.admissionState;
+    const taken = new Set([disk, ...(cluster?.disks ?? [])].map(({ directory }) => directory));
+    for (const { volume } of cluster === undefined ? [] : this.truth.sites) {
+      const { state } = volume.restored?.origin ?? cluster!.origin;
+      if (state === cluster!.origin.state || !taken.has(volume.admissionState?.disk.directory ?? "")) continue;
+      this.fail(
+        "admission-I9",
+        `${volume.admissionState!.name} has ${state}, but is in a cluster of ${cluster!.origin.state}`,
+      );
     }
     for (const ids of [
-      sightings.map(({ diskId }) => diskId),
-      ...rosters.map(({ configuration }) => configuration.removed),
+      lastSeen.map(({ diskId }) => diskId),
+      ...memberships.map(({ configuration }) => configuration.removed),
     ]) {
       const name = ids.map(nameOf).find((each, _, names) => names.filter((one) => one === each).length > MOST_DISKS);
       if (name !== undefined) this.fail("admission-I8", `${node} remembers more and more disks of ${name}`);
@@ -214,72 +220,76 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
     const host = machine.host!;
     const { lateBoot } = this.operator.disasters;
     if (!site.isTwin) lateBoot?.onOutput(host, output);
-    if (output.type === "standing" && host.volume === site.volume) {
-      if (!site.isTwin && lateBoot === undefined) this.checkVerdict(site, output.standing);
-      this.checkRetirement(site.volume, output.standing);
-      this.operator.onVerdict(site, output.standing);
+    if (output.type === "status" && host.volume === site.volume) {
+      if (!site.isTwin && lateBoot === undefined) this.checkVerdict(site, output.status);
+      this.checkRetirement(site.volume, output.status);
+      this.operator.onVerdict(site, output.status);
     }
-    const clusterId = host.standing!.charter?.id ?? "";
+    const clusterId = host.status!.cluster?.id ?? "";
     // A cluster that was given up may do anything, as long as it does no harm to its successor.
     if (site.isTwin || this.truth.former.has(clusterId) || lateBoot !== undefined) return;
-    if (output.type === "standing") this.checkPeers(host, output.standing);
+    if (output.type === "status") this.checkPeers(host, output.status);
     else if (output.type === "started") this.checkStart(host, output.group, output.initial);
     else if (clusterId === (this.truth.first ||= clusterId)) this.checkCommit(host, output);
   }
 
-  private checkVerdict(site: Site, { verdict, charter, diskId }: Standing): void {
-    if (verdict === undefined) return;
+  private checkVerdict(site: Site, { stopReason, cluster, diskId }: AdmissionStatus): void {
+    if (stopReason === undefined) return;
     const { truth, run } = this;
     const { volume } = site;
     const { name } = site.settings!;
-    const clusterId = charter?.id ?? "";
-    run.mark(verdict.type);
-    if (verdict.type === "resumes") return this.checkResumption(name);
+    const clusterId = cluster?.id ?? "";
+    run.mark(stopReason.type);
+    if (stopReason.type === "resumes") return this.checkResumption(name);
     if (truth.former.has(clusterId)) return;
-    const yields = verdict.type === "superseded" || verdict.type === "contested";
-    const isOfSecondCluster = !truth.isBetweenClusters && clusterId !== truth.first && volume.page!.isEntered;
+    const yields = stopReason.type === "secondCluster" || stopReason.type === "maybeSecondCluster";
+    const isOfSecondCluster =
+      !truth.isBetweenClusters && clusterId !== truth.first && volume.admissionState!.isAdmitted;
     if (truth.members.get(name) !== site || (isOfSecondCluster && yields)) return;
     // A group may commit a disk that was wiped a moment ago, and whose id happens to be higher than its successor's.
     const listed = [...truth.committed.values()].map(({ configuration }) => listedId(configuration, name) ?? "");
     volume.isDisplaced ||= listed.some((id) => id > diskId && id.slice(0, -6) === diskId.slice(0, -6));
     if (volume.isIntact || yields) {
-      return this.fail("admission-I6", `the intact disk of ${name} gets the verdict ${plainText(verdict)}`);
+      return this.fail("admission-I6", `the intact disk of ${name} gets the stop reason ${plainText(stopReason)}`);
     }
-    if (verdict.type !== "replaced") return;
+    if (stopReason.type !== "diskReplaced") return;
     if (volume.isDamaged) run.mark("damage-replaced");
-    const running = [...truth.committed].filter(([group]) => volume.page!.rosters.some((each) => each.group === group));
+    const running = [...truth.committed].filter(([group]) =>
+      volume.admissionState!.memberships.some((each) => each.group === group),
+    );
     const [group] = running.find(([, { configuration }]) => listedId(configuration, name) === diskId) ?? [];
     if (group !== undefined) this.fail("admission-I7", `${diskId} is set aside, but group ${group} still lists it`);
   }
 
-  private checkRetirement(volume: Volume, { verdict, groups, diskId }: Standing): void {
-    const hasMet = verdict?.type === "retired" || verdict?.type === "recovered";
-    if (hasMet && volume.page!.isEntered) this.retired.add(volume);
-    if (this.retired.has(volume) && groups.length > 0) {
+  private checkRetirement(volume: Volume, { stopReason, groups, diskId }: AdmissionStatus): void {
+    const hasMet = stopReason?.type === "clusterReplaced" || stopReason?.type === "clusterReplacedMustExit";
+    if (hasMet && volume.admissionState!.isAdmitted) this.ofReplacedCluster.add(volume);
+    if (this.ofReplacedCluster.has(volume) && groups.length > 0) {
       this.fail("admission-I11", `${diskId} runs a group, although it has met its cluster's successor`);
     }
   }
 
-  private checkResumption(heir: NodeId): void {
+  private checkResumption(resumeSource: NodeId): void {
     const { rolledBack, hasAsked } = this.operator.disasters;
-    const [absent] = [...rolledBack].find(([volume, starts]) => volume.page!.disk.starts === starts) ?? [];
+    const [absent] = [...rolledBack].find(([volume, starts]) => volume.admissionState!.disk.starts === starts) ?? [];
     if (rolledBack.size === 0)
-      this.fail("admission-I10", `${heir} resumes a cluster that has a majority, or has resumed`);
-    else if (absent !== undefined) this.fail("admission-I10", `${heir} resumes without ${absent.page!.name}`);
-    else if (!hasAsked && !this.options.resumesUnasked) this.fail("admission-I10", `${heir} resumes unasked`);
+      this.fail("admission-I10", `${resumeSource} resumes a cluster that has a majority, or has resumed`);
+    else if (absent !== undefined)
+      this.fail("admission-I10", `${resumeSource} resumes without ${absent.admissionState!.name}`);
+    else if (!hasAsked && !this.options.resumesUnasked) this.fail("admission-I10", `${resumeSource} resumes unasked`);
     rolledBack.clear();
   }
 
-  private checkPeers({ settings: { name } }: Host, { peers, charter: own }: Standing): void {
+  private checkPeers({ settings: { name } }: Host, { peers, cluster: own }: AdmissionStatus): void {
     for (const peer of peers) {
-      if (peer.objection !== undefined) this.run.mark(peer.objection);
+      if (peer.mismatch !== undefined) this.run.mark(peer.mismatch);
       const other = this.options.runs.get(peer.run);
       if (other === undefined) continue;
       const { site, volume } = other;
-      const { charter, diskId = "", isEntered } = volume.page ?? {};
-      // A disk that has not been entered may just have gone over to another cluster.
-      if (site.isTwin || volume.isCopy || (isEntered && charter?.id !== own?.id)) {
-        const what = volume.isCopy ? "a copy" : "a stranger";
+      const { cluster, diskId = "", isAdmitted } = volume.admissionState ?? {};
+      // A disk that has not been admitted may just have gone over to another cluster.
+      if (site.isTwin || volume.isCopy || (isAdmitted && cluster?.id !== own?.id)) {
+        const what = volume.isCopy ? "a copy" : "a foreign node";
         this.fail("admission-I5", `${name} accepts ${what} on ${site.address} as ${diskId || peer.name}`);
       }
     }
@@ -287,23 +297,23 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
 
   private checkStart(host: Host, group: number, initial: Configuration | undefined): void {
     const { truth, run } = this;
-    const { volume, standing } = host;
-    const { diskId, isFirstDisk } = standing!;
-    const { id: clusterId, founders, disks, resumedMs } = standing!.charter!;
+    const { volume, status } = host;
+    const { diskId, isFirstDisk } = status!;
+    const { id: clusterId, founders, disks, resumedMs } = status!.cluster!;
     if (volume.isCopy) return;
     const key = `${clusterId} ${diskId}`;
     if ((this.holders.get(key) ?? volume) !== volume) this.fail("admission-I3", `a second disk acts as ${diskId}`);
     this.holders.set(key, volume);
     if (initial !== undefined) this.begun.set(host, new Map(this.begun.get(host)).set(group, initial));
     const isHeir = resumedMs !== undefined && initial?.voters.join() === diskId;
-    const isFounder = isHeir || disks.some(({ directory }) => directory === volume.page!.disk.directory);
+    const isFounder = isHeir || disks.some(({ directory }) => directory === volume.admissionState!.disk.directory);
     const isCommitted = [...truth.committed.values()].some(({ configuration }) => {
       return [...members(configuration), ...configuration.removed].some(
         (id) => nameOf(id) === nameOf(diskId) && id >= diskId,
       );
     });
     if (clusterId === truth.first && !isFounder && (diskId === nameOf(diskId) || !isCommitted)) {
-      this.fail("admission-I3", `${diskId} starts group ${group}, but no group has entered this disk`);
+      this.fail("admission-I3", `${diskId} starts group ${group}, but no group has admitted this disk`);
     }
     if (isFirstDisk === false) run.mark("rejoined");
     if (truth.former.size > 0 && !isFounder && !volume.isJoiner && !volume.restored) run.mark("rejoined-successor");
@@ -313,7 +323,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
   }
 
   private checkCommit(host: Host, { group, index, entries }: Extract<MachineOutput, { type: "committed" }>): void {
-    const { diskId } = host.standing!;
+    const { diskId } = host.status!;
     const initial = this.begun.get(host)?.get(group);
     if (initial !== undefined && !this.truth.beginnings.has(group)) this.truth.beginnings.set(group, initial);
     if (initial !== undefined && fingerprint(initial) !== fingerprint(this.truth.beginnings.get(group))) {

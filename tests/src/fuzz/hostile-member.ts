@@ -18,7 +18,7 @@ import {
   virtualLog,
   virtualLogMessageCodec,
 } from "../../../protocols/consensus/dist/index.js";
-import { readPage } from "../../../runtime/host/dist/index.js";
+import { readAdmissionState } from "../../../runtime/host/dist/index.js";
 import { helloCodec, MAGIC, NEWEST_VERSION } from "../../../runtime/host/dist/server/transport/handshake.js";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { NAMES } from "@quorate/testkit/cluster";
@@ -48,8 +48,8 @@ export class HostileMember {
    * real `from` has connected to that node before.
    */
   session(random: Random, from: NodeName, to: NodeName): Session {
-    const { seed, sightings } = readPage(this.cluster.dataDir(to))!;
-    const identity = { node: from, seed, run: sightings.find(({ diskId }) => diskId === from)!.state.start };
+    const { clusterToken, lastSeen } = readAdmissionState(this.cluster.dataDir(to))!;
+    const identity = { node: from, clusterToken, run: lastSeen.find(({ diskId }) => diskId === from)!.progress.start };
     const hello = encode(helloCodec, {
       magic: MAGIC,
       oldest: NEWEST_VERSION,

@@ -17,7 +17,7 @@ import { Program } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 import { until } from "@quorate/testkit/wait";
 
-import { readPage } from "../../../runtime/host/dist/index.js";
+import { readAdmissionState } from "../../../runtime/host/dist/index.js";
 import { PASSING } from "./disk.ts";
 import { change, members } from "./member-commands.ts";
 
@@ -287,7 +287,9 @@ for (const isBehind of [true, false]) {
       const host = ownAddress();
       const copies = NAMES.map((name) => cluster.launchAside(name, { "--data-dir": copyOf(name), "--host": host }));
       const hasStarted = (name: NodeName): boolean => {
-        return isBehind ? readPage(copyOf(name))?.ban !== undefined : readPage(copyOf(name))?.disk.starts === 2;
+        return isBehind
+          ? readAdmissionState(copyOf(name))?.quarantine !== undefined
+          : readAdmissionState(copyOf(name))?.disk.starts === 2;
       };
       await until("the copies have started, and know if they are outdated", () => NAMES.every(hasStarted));
       for (const each of copies) await each.serves("http");
@@ -298,7 +300,7 @@ for (const isBehind of [true, false]) {
     }));
 }
 
-test("a stranger with the same names at a member's address does no harm, to a disk with data or without", (t) =>
+test("a foreign node with the same names at a member's address does no harm, to a disk with data or without", (t) =>
   withCluster(REJOINING, (other) =>
     withCluster(REJOINING, async (cluster) => {
       await wipe(other, "n1");
@@ -350,7 +352,7 @@ test("after snapshots from different times were put back, the outdated disks abs
     assert.match((await resume()).stderr, /nothing was changed: .* every voter runs/);
     cluster.launch("n1");
     for (const name of ["n1", "n2"] as const) {
-      await until(`${name} abstains`, async () =>
+      await until(`${name} is quarantined`, async () =>
         /older copy.*keeps its data/.test((await cluster.status(name)).reason),
       );
     }

@@ -73,11 +73,11 @@ async function rejoin(cluster: Cluster, names: readonly NodeName[]): Promise<voi
 test("after a fork, quorate resume keeps the writes that were acknowledged since the restore", () =>
   withCluster(OPTIONS, async (cluster) => {
     await fork(cluster, true);
-    const heir = await until("the cluster resumes", async () => {
+    const resumeSource = await until("the cluster resumes", async () => {
       const { stdout } = await quorate("resume", "--endpoints", cluster.http("n3"));
       return NAMES.find((name) => stdout.includes(`from the disk of ${name}`));
     });
-    await rejoin(cluster, cluster.others(heir));
+    await rejoin(cluster, cluster.others(resumeSource));
   }));
 
 for (const engine of ["raft", "zab"] as const) {

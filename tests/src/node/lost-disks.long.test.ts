@@ -68,7 +68,9 @@ testOnEngines("a rolled-back directory never votes again, and --rejoin sets it a
     // With --rejoin it waits, and keeps its data until a majority can go on without it.
     isRejoining = true;
     const n2 = cluster.launch("n2");
-    await until("n2 abstains", async () => /older copy.*keeps its data/.test((await cluster.status("n2")).reason));
+    await until("n2 is quarantined", async () =>
+      /older copy.*keeps its data/.test((await cluster.status("n2")).reason),
+    );
     cluster.launch("n1");
     assert.equal(await n2.ended(), PASSING);
     cluster.launch("n2");

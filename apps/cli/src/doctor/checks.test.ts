@@ -91,8 +91,8 @@ test("without a quorum, the remedy is to found the cluster, to start members, or
 });
 
 test("the members of a replaced cluster are told to join the new one or to recover, and not to wait", () => {
-  const retired = { healthy: false, absence: "retired", group: { role: "follower", leader: null } } as const;
-  const nodes = NAMES.map((name) => ({ name, endpoint: "h:1", report: reportOf(name, retired) }));
+  const replaced = { healthy: false, absence: "clusterReplaced", group: { role: "follower", leader: null } } as const;
+  const nodes = NAMES.map((name) => ({ name, endpoint: "h:1", report: reportOf(name, replaced) }));
   const [{ findings } = assert.fail()] = diagnose({ nodes, groups: groupsOf(nodes) });
   assert.equal(findings.length, NAMES.length + 1);
   for (const { remedy } of findings) assert.match(remedy, /^if the new cluster is the right one.*quorate recover/);

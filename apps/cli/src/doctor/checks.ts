@@ -76,7 +76,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
       const isCutOff = Object.keys(report.linkErrors ?? {}).length > 0;
       const problem = `${name} does not serve: ${report.reason}`;
       const usual = isCutOff ? "fix its connections first: see below" : remedy;
-      const ofAbsent = report.absence === "retired" ? AFTER_REPLACEMENT : "it waits for the other members";
+      const ofAbsent = report.absence === "clusterReplaced" ? AFTER_REPLACEMENT : "it waits for the other members";
       findings.push({ problem, remedy: report.absence === undefined ? usual : ofAbsent });
     }
     if (report.movedTo !== undefined) {
@@ -117,11 +117,11 @@ function remedyForOutage({ nodes, groups }: Survey, reports: Reports): string {
   if (reports.length === nodes.length && reports.every(({ clusterId }) => clusterId === "")) {
     return "if the cluster is new, run quorate init on one of its members";
   }
-  const heir = reports.find((report) => report.heir !== undefined)?.heir;
-  if (heir !== undefined) {
-    return `most disks were rolled back: quorate resume goes on from the disk of ${heir}. ${ROLLED_BACK}`;
+  const resumeSource = reports.find((report) => report.resumeSource !== undefined)?.resumeSource;
+  if (resumeSource !== undefined) {
+    return `most disks were rolled back: quorate resume goes on from the disk of ${resumeSource}. ${ROLLED_BACK}`;
   }
-  if (reports.some(({ absence }) => absence === "retired")) return AFTER_REPLACEMENT;
+  if (reports.some(({ absence }) => absence === "clusterReplaced")) return AFTER_REPLACEMENT;
   const absent = reports.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
   const faulty = reports.filter(({ groups: own }) => own.some(({ fault }) => fault !== "")).map(({ name }) => name);
   const leaveNoMajority = (names: readonly string[]): boolean =>

@@ -156,8 +156,8 @@ test("a founder remains one if its first start has failed, and the state is `exi
   const cluster = "--initial-cluster=a=http://h1:2380,b=http://h2:2380";
   const start = async (nodeId: string) => {
     const place = path.join(dataDir, nodeId);
-    const seed = "etcd-cluster";
-    await (await DataDirectory.open({ path: path.join(place, "member"), seed, nodeId })).close();
+    const clusterToken = "etcd-cluster";
+    await (await DataDirectory.open({ path: path.join(place, "member"), clusterToken, nodeId })).close();
     return translated("--name=a", "--data-dir", place, cluster, "--initial-cluster-state=existing");
   };
   assert.equal((await start("a")).flags["cluster"], "a=h1:2380,b=h2:2380");

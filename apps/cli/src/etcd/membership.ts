@@ -3,7 +3,7 @@
  * member then founds a cluster or joins one is for the admission process to decide.
  */
 
-import { type EtcdOptions, foundingTerms, listOf, type Translation, usage } from "@quorate/etcd/compat";
+import { type EtcdOptions, foundingSettingsOf, listOf, type Translation, usage } from "@quorate/etcd/compat";
 import { givenName, readOrigin } from "@quorate/host";
 import { formatAddress, formatUrl } from "@quorate/net";
 import { hasNodeData, type SavedCluster } from "@quorate/server";
@@ -14,7 +14,7 @@ export interface Membership {
   /** The `quorate serve` settings that give the member's name and cluster. */
   readonly flags: Translation["flags"];
   /** The founders' peer URLs, if the member may found a cluster whose ids are computed from them. */
-  readonly terms?: string;
+  readonly foundingSettings?: string;
   /** The cluster description that a founding member saves at its first start. */
   readonly founded?: SavedCluster;
 }
@@ -31,10 +31,10 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     const own = saved.members.find((member) => member.name === stored);
     // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
-    // The terms matter only if the first start has ended before the founding. The saved members are the founders then.
+    // The founding settings matter only if the first start has ended before the founding. The saved members are the founders then.
     const founders = Array.from(saved.members, (member) => ({ ...member, isSecure: urls.advertised.isSecure }));
-    const terms = readOrigin(dataDir) === undefined ? foundingTerms(founders) : "";
-    return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, terms };
+    const foundingSettings = readOrigin(dataDir) === undefined ? foundingSettingsOf(founders) : "";
+    return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, foundingSettings };
   }
   checkInitialCluster(translation);
   const cluster = urls.cluster.map((member) => ({ name: member.name, host: member.host, port: member.port }));
@@ -51,10 +51,14 @@ export async function membershipOf(translation: Translation, options: EtcdOption
       `${dataDir} has no data, and --initial-cluster lists no other member to join: check --data-dir, or create an empty cluster with --initial-cluster-state new`,
     );
   }
-  const clusterToken = hasStarted ? identity.seed : tokenOf(options);
+  const clusterToken = hasStarted ? identity.clusterToken : tokenOf(options);
   const members = { founders: cluster.map((member) => member.name), members: cluster };
   const founded = { clusterToken, ...members, services: ["etcd"], consensus: new Map() };
-  return { flags: { name, cluster: listOf(cluster), clusterToken }, terms: foundingTerms(urls.cluster), founded };
+  return {
+    flags: { name, cluster: listOf(cluster), clusterToken },
+    foundingSettings: foundingSettingsOf(urls.cluster),
+    founded,
+  };
 }
 
 export function tokenOf(options: EtcdOptions): string {

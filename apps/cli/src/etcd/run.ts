@@ -77,8 +77,8 @@ async function runMember(options: EtcdOptions, translation: Translation, logger:
   await convertRestored(translation, tokenOf(options), terminal);
   const isForced = options.isOn("force-new-cluster");
   if (isForced) await forceNewCluster(translation, certificates.readPeers().dialling, terminal);
-  const { flags, terms, founded } = await membershipOf(translation, options);
-  const read = (): CompleteSettings => ({ ...memberSettings(translation, certificates, flags), terms });
+  const { flags, foundingSettings, founded } = await membershipOf(translation, options);
+  const read = (): CompleteSettings => ({ ...memberSettings(translation, certificates, flags), foundingSettings });
   logger.level = read().logLevel;
   for (const note of options.notes) logger.warn(note);
   if (path.basename(dataDir) !== "member") {

@@ -104,12 +104,12 @@ export async function update(
  * @throws CliError as {@link add}.
  */
 export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { heir } = await ask(flags, "/members/resume", {}, v.object({ heir: v.string() }));
+  const { resumeSource } = await ask(flags, "/members/resume", {}, v.object({ resumeSource: v.string() }));
   const lines = [
-    `The cluster resumes from the disk of ${heir}. The other members exit with status 75, and rejoin when they are started again.`,
+    `The cluster resumes from the disk of ${resumeSource}. The other members exit with status 75, and rejoin when they are started again.`,
     `${ROLLED_BACK}: restart the clients.`,
   ];
-  terminal.write(`${flags.json === true ? JSON.stringify({ heir }) : lines.join("\n")}\n`);
+  terminal.write(`${flags.json === true ? JSON.stringify({ resumeSource }) : lines.join("\n")}\n`);
   return EXIT.fine;
 }
 

@@ -39,7 +39,7 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
   const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   const join = async (name: string, host: string, port: number): Promise<void> => {
     const directory = path.join(dataDir, name);
-    await (await DataDirectory.open({ path: directory, seed: "c", nodeId: name })).close();
+    await (await DataDirectory.open({ path: directory, clusterToken: "c", nodeId: name })).close();
     const members = [founder, { name, host, port }];
     const cluster = { clusterToken: "t", founders: [founder.name], members };
     saveCluster(directory, { ...cluster, services: ["etcd"], consensus: new Map() });
@@ -55,7 +55,7 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
   assert.deepEqual(continuedFounders(dataDir, ["n1", "n2"]), ["n1"]);
 
   const path4 = path.join(dataDir, "n4");
-  const directory = await DataDirectory.open({ path: path4, seed: "c", nodeId: "n4" });
+  const directory = await DataDirectory.open({ path: path4, clusterToken: "c", nodeId: "n4" });
   assert.deepEqual(await joinedNodes(dataDir), [], "it runs already");
   await directory.close();
   markRemoved(dataDir, "n4");

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 import { isLoopback } from "@quorate/net";
-import { PEER, readPage, readSavedCluster, ServerError } from "@quorate/server/settings";
+import { PEER, readAdmissionState, readSavedCluster, ServerError } from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
 
 /** Name of a marker file in the directory of a node that was removed from the cluster. That node can never rejoin. */
@@ -59,7 +59,9 @@ export function continuedFounders(dataDir: string, names: readonly string[]): re
 /** Returns the names of the founders of the cluster in `dataDir`, or undefined if none has been founded there. */
 export function foundersIn(dataDir: string): readonly string[] | undefined {
   const directories = fs.readdirSync(dataDir).map((name) => path.join(dataDir, name));
-  return directories.map((directory) => readPage(directory)?.charter?.founders).find((names) => names !== undefined);
+  return directories
+    .map((directory) => readAdmissionState(directory)?.cluster?.founders)
+    .find((names) => names !== undefined);
 }
 
 /**
@@ -93,7 +95,7 @@ export function checkFounders(
  * @throws ServerError if too few have.
  */
 export function checkMajority(dataDir: string, founders: readonly string[], joined: readonly JoinedNode[]): void {
-  const hasData = (name: string): boolean => readPage(path.join(dataDir, name)) !== undefined;
+  const hasData = (name: string): boolean => readAdmissionState(path.join(dataDir, name)) !== undefined;
   const present = [...joined.map(({ name }) => name), ...founders.filter(hasData)];
   const lost = founders.filter((name) => !hasData(name) && !isRemoved(dataDir, name));
   if (present.length > lost.length || present.length === 0) return;

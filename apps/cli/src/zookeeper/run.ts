@@ -10,7 +10,7 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
-import { HostError, readPage, rejectDirectory, setAsideIfRejected } from "@quorate/host";
+import { HostError, readAdmissionState, rejectDirectory, setAsideIfRejected } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import { readSavedCluster, saveCluster } from "@quorate/server";
 import { nodeTable, reasonOf, resolveSettings, ServerError } from "@quorate/server/settings";
@@ -145,7 +145,7 @@ export class ZooKeeperProcess {
     if (led !== undefined && led.state === undefined) throw beganWithout(config);
     const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
     if (isLate && own !== undefined) await this.setAside(dataDir, "the others have begun with another state");
-    const hasJoined = own === undefined && readPage(dataDir)?.charter !== undefined;
+    const hasJoined = own === undefined && readAdmissionState(dataDir)?.cluster !== undefined;
     if (isLate || hasJoined || !founders.includes(name)) return { ...place, founders: [] };
     this.report(`this server begins with ${describeState(await convert(config, place, (text) => this.report(text)))}`);
     return place;
@@ -201,7 +201,7 @@ export class ZooKeeperProcess {
     const { dataDir } = place;
     if (readSavedCluster(dataDir, REMEDY) !== undefined) return;
     checkGroups(place);
-    const isConverted = parseState(readPage(dataDir)?.charter?.origin.state) !== undefined;
+    const isConverted = parseState(readAdmissionState(dataDir)?.cluster?.origin.state) !== undefined;
     if (!isConverted && unconvertedFiles(config).length > 0) throw beganWithout(config);
     markConverted(config);
     const { founders } = placeOf(config, place.clusterToken);

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { type EngineName, isEngineName, isValuePiece, omittedBy } from "@quorate/consensus";
-import { firstState, type Frame, FrameWriter, type GroupState, readFrames, type SavedState } from "@quorate/host";
+import { initialState, type Frame, FrameWriter, type GroupState, readFrames, type SavedState } from "@quorate/host";
 import { type ImportedSnapshot, type Service } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
@@ -167,7 +167,7 @@ async function importBackup(file: string): Promise<Backup | undefined> {
 
 function backupOf({ name, groupId, engines }: Service, { id, machine }: ImportedSnapshot, created: Date): Backup {
   async function* groups() {
-    yield firstState(groupId, { name, machine }, engines[0]!);
+    yield initialState(groupId, { name, machine }, engines[0]!);
   }
   const origin = { release: name, node: name, clusterId: "", clusterToken: nodeTable.clusterToken.fallback! };
   const services = [...new Set([name, ...USUAL_SERVICES])];

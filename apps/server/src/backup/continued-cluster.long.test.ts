@@ -4,7 +4,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { EtcdStore } from "@quorate/etcd";
-import { firstState, type OpenGroupState, writeMember } from "@quorate/host";
+import { initialState, type OpenGroupState, writeMember } from "@quorate/host";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { nodeSettings } from "../settings/node-settings.ts";
@@ -14,8 +14,8 @@ import { recover, restore } from "./continued-cluster.ts";
 const [ETCD, ETHEREUM] = [1, 30];
 
 function emptyGroup(id: number, name: string): OpenGroupState {
-  // The cast is safe because `firstState` takes its pieces from an open snapshot.
-  return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
+  // The cast is safe because `initialState` takes its pieces from an open snapshot.
+  return initialState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
 }
 
 test("a restored and then recovered node keeps the access flags of the backup, and leaves out a service that no longer exists", async (t) => {
@@ -45,7 +45,7 @@ test("a restored and then recovered node keeps the access flags of the backup, a
 test("recover leaves a directory with only an Ethereum chain as it is", async (t) => {
   const node = { name: "n1", dataDir: temporaryDirectory(t) };
   // Recovery does not decode the records of a process that is not a replicated group, so any content will do.
-  await writeMember({ ...node, founders: ["n1"], seed: "t", origin: { state: "first", replaces: [] } }, [
+  await writeMember({ ...node, founders: ["n1"], clusterToken: "t", origin: { state: "first", replaces: [] } }, [
     emptyGroup(ETHEREUM, ""),
   ]);
   const before = fs.readdirSync(node.dataDir);

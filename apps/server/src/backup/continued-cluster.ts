@@ -103,7 +103,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster, because
   // it may only be a copy beside the original.
   const origin = { state: bumpRevision === 0 ? id : `${id}+${bumpRevision}`, replaces: [] };
-  await writeMember({ name, dataDir: fresh, founders: names, seed: clusterToken, origin }, groups);
+  await writeMember({ name, dataDir: fresh, founders: names, clusterToken, origin }, groups);
   fs.rmSync(copy, { force: true });
   saveKept(fresh, { accessFlags });
   const consensus = enginesOf(checked.groups);
@@ -202,8 +202,10 @@ export async function recover(
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
   const founder = { name, ...(address ?? addressOf(survivor.name)) };
   const others = survivor.members.map((other) => ({ name: other, ...addressOf(other) }));
-  const { seed, charter } = survivor;
-  const replaces = charter ? [charter.id, ...charter.origin.replaces] : (readOrigin(dataDir)?.replaces ?? []);
+  const { clusterToken, clusterIdentity } = survivor;
+  const replaces = clusterIdentity
+    ? [clusterIdentity.id, ...clusterIdentity.origin.replaces]
+    : (readOrigin(dataDir)?.replaces ?? []);
   const origin = { state: randomBytes(6).toString("hex"), replaces };
   const services = survivor.groups.map(
     ({ id, name: service, engine, index, term, timeMs, lost, discarded, omitted }) => {
@@ -216,7 +218,7 @@ export async function recover(
     const hasRevision = await hasRevisionIn(services, bumpRevision);
     const remains = {
       formerName: survivor.name,
-      clusterId: charter?.id ?? "",
+      clusterId: clusterIdentity?.id ?? "",
       others: survivor.members,
       peers: others.filter(({ port }) => port > 0),
       services,
@@ -228,16 +230,18 @@ export async function recover(
     const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
     const groups = bumpRevisions(surviving, bumpRevision);
     const fresh = freshDirectory(dataDir);
-    await writeMember({ name, dataDir: fresh, founders: [name], seed, origin }, groups).catch((error: unknown) => {
-      // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
-      fs.rmSync(fresh, { recursive: true, force: true });
-      throw error;
-    });
+    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken, origin }, groups).catch(
+      (error: unknown) => {
+        // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
+        fs.rmSync(fresh, { recursive: true, force: true });
+        throw error;
+      },
+    );
     const withData = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveKept(fresh, kept);
     saveCluster(fresh, {
-      clusterToken: seed,
+      clusterToken,
       founders: [name],
       members: [founder],
       services: [...new Set([...running, ...withData.map((service) => service.name)])],

@@ -192,19 +192,19 @@ test("with --join-as a node adds itself, and repeats that while a group lacks it
 });
 
 test("an empty founder takes the settings that it lacks from a member of the cluster that it has joined, and from no other", async (t) => {
-  const [stranger, member] = [new FakeMember(), new FakeMember()];
-  for (const each of [stranger, member]) await each.listen(t);
-  stranger.report = { ...stranger.report, clusterId: "another", groups: ["etcd", "chubby"].map(group) };
+  const [foreign, member] = [new FakeMember(), new FakeMember()];
+  for (const each of [foreign, member]) await each.listen(t);
+  foreign.report = { ...foreign.report, clusterId: "another", groups: ["etcd", "chubby"].map(group) };
   member.report = { ...member.report, groups: ["etcd", "chubby"].map(group) };
   member.add(listed("n4", "127.0.0.1:7561"));
   const flags = { name: "n4", dataDir: temporaryDirectory(t), cluster: "n1=127.0.0.1:7501,n4=127.0.0.1:7561" };
-  const members = [stranger, member].map(({ contact }) => ({
+  const members = [foreign, member].map(({ contact }) => ({
     name: "n1",
     peer: "",
     http: contact.slice("http://".length),
   }));
   const adopt = () =>
-    adoptSettings(nodeSettings({ flags }), { clusterId: "c", standing: undefined }, () => members, t.signal);
+    adoptSettings(nodeSettings({ flags }), { clusterId: "c", admissionStatus: undefined }, () => members, t.signal);
   await assert.rejects(adopt(), /its cluster has chubby, ethereum, which its settings lack/);
   const { services } = nodeSettings({ flags });
   assert.deepEqual(services, ["etcd", "chubby", "ethereum"]);

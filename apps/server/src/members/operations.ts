@@ -98,16 +98,16 @@ export function memberOperations(members: ClusterMembers, isClaimOpen: boolean =
 }
 
 /** Creates the operation that lets a cluster go on after most of its disks were rolled back (admission-A11). */
-export function resumeOperation(node: Pick<Node, "standing" | "resumeCluster">): Operation {
+export function resumeOperation(node: Pick<Node, "admissionStatus" | "resumeCluster">): Operation {
   return operation("/members/resume", v.strictObject({}), async () => {
-    const heir = node.standing?.heir;
-    if (heir === undefined) {
+    const resumeSource = node.admissionStatus?.resumeSource;
+    if (resumeSource === undefined) {
       const reason =
         "a cluster can resume only if most of its disks were rolled back, and every voter runs with its disk and with --rejoin. If a voter's disk is lost, see quorate recover --help";
-      return refused(409, "noHeir", `nothing was changed: ${reason}`);
+      return refused(409, "noResumeSource", `nothing was changed: ${reason}`);
     }
     node.resumeCluster();
-    return done({ heir });
+    return done({ resumeSource });
   });
 }
 

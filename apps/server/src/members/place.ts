@@ -59,13 +59,13 @@ export async function findPlace(
  */
 export async function adoptSettings(
   settings: CompleteSettings,
-  node: Pick<Node, "clusterId" | "standing">,
+  node: Pick<Node, "clusterId" | "admissionStatus">,
   members: () => readonly KnownMember[],
   signal: AbortSignal,
 ): Promise<void> {
   const { name } = settings;
   // A disk that goes by its member's plain name has founded the cluster, so the cluster has this node's settings.
-  for (; !signal.aborted && node.standing?.diskId !== name; await pause(RETRY_MS, { signal })) {
+  for (; !signal.aborted && node.admissionStatus?.diskId !== name; await pause(RETRY_MS, { signal })) {
     for (const { http } of node.clusterId === "" ? [] : members().filter((member) => member.name !== name)) {
       const asked = await fetchStatus(http, requestOf(settings));
       const isFellow = asked.type === "report" && asked.report.clusterId === node.clusterId;

@@ -3,7 +3,7 @@ export { formatCluster, localMembers } from "../members/members.ts";
 export { readSavedCluster } from "../members/saved-cluster.ts";
 export { HTTP, LAST_PORT_BASE, PEER, portBaseOf, portIn } from "../ports.ts";
 export { catalogue, engineChoices, needMajority } from "../catalogue.ts";
-export { isMarkedIndependent, markFounder, readPage } from "@quorate/host";
+export { isMarkedIndependent, markFounder, readAdmissionState } from "@quorate/host";
 export { version } from "../version.ts";
 export { operatorSocket } from "../listeners.ts";
 export { readAuthorities, readIdentity, readRevocationLists } from "./certificates.ts";

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { givenName, type NodeOptions, type PeerTls, readPage, type SharedSetting } from "@quorate/host";
+import { givenName, type NodeOptions, type PeerTls, readAdmissionState, type SharedSetting } from "@quorate/host";
 import { type Address, isLoopback, parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -27,7 +27,7 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   /** The names of the members that founded the cluster, or that would found it. */
   readonly founders: readonly string[];
   /** What the founders must have in common besides their names. See `NodeOptions`. */
-  readonly terms?: string | undefined;
+  readonly foundingSettings?: string | undefined;
   /** When empty founders found the cluster. See `NodeOptions`. */
   readonly founding: NonNullable<NodeOptions["founding"]>;
   /** Whether a start with the same settings and an empty directory would found a cluster of one. */
@@ -104,8 +104,8 @@ export function nodeSettings(
   if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
   // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members would
   // wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present members.
-  const charter = saved === undefined && given("cluster") ? readPage(dataDir)?.charter : undefined;
-  const isFounder = saved === undefined && (values.join.length === 0 || charter !== undefined);
+  const clusterIdentity = saved === undefined && given("cluster") ? readAdmissionState(dataDir)?.cluster : undefined;
+  const isFounder = saved === undefined && (values.join.length === 0 || clusterIdentity !== undefined);
   const portOf = readPorts(resolved, sources);
   const { peerListener } = ofOriginal;
   const alone = { name: values.name, host: peerListener?.host ?? ofOriginal.host ?? values.host, port: portOf(PEER) };
@@ -129,7 +129,7 @@ export function nodeSettings(
   const settings: CompleteSettings = {
     ...values,
     cluster,
-    founders: charter?.founders ?? cluster.map((member) => member.name),
+    founders: clusterIdentity?.founders ?? cluster.map((member) => member.name),
     // etcd's and ZooKeeper's own settings say that a majority founds the cluster, and that a cluster may grow from one.
     founding: ofOriginal.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
     foundsAlone: ofOriginal.listeners === undefined && !hasOthers,

@@ -67,18 +67,18 @@ const reportSchema = v.object({
   /** Set if the node never belongs to a cluster. It describes such a node, as in "a node with --peers". */
   independence: v.optional(text),
   /**
-   * Set if the node's disk takes no part: because it is `outdated` or damaged, `retired` since its cluster was replaced, or
-   * `empty` and not entered yet.
+   * Set if the node's disk takes no part: because it is `outdated` or damaged, because another cluster has replaced its own (`clusterReplaced`), or
+   * `empty` and not admitted yet.
    */
-  absence: v.optional(v.picklist(["outdated", "retired", "empty"])),
+  absence: v.optional(v.picklist(["outdated", "clusterReplaced", "empty"])),
   /** The peer address that `--cluster` gives this node, if the log has another one. */
   movedTo: v.optional(text),
   /** The cluster token, which joining nodes read from here. */
   clusterToken: v.optional(text, ""),
-  /** The id of the cluster's first state, or "" if it began empty, and what else its founders have agreed on. */
+  /** `state` is the id of the cluster's initial state, or "" if it began empty. `terms` has the settings that its founders agreed on. */
   origin: v.optional(v.object({ state: text, terms: v.string() })),
   /** Set while the cluster could resume after most of its disks were rolled back: the member whose disk it would keep. */
-  heir: v.optional(text),
+  resumeSource: v.optional(text),
   /** The time since the cluster has resumed from rolled-back disks, if it has. */
   resumedAgoMs: v.optional(count),
   /** The flags that restrict clients' access. A joining node must be started with them too. */
@@ -191,11 +191,11 @@ export interface NodeReport {
   readonly version: string;
   readonly clusterId: string;
   readonly independence?: string | undefined;
-  readonly absence?: "outdated" | "retired" | "empty" | undefined;
+  readonly absence?: "outdated" | "clusterReplaced" | "empty" | undefined;
   readonly movedTo?: string | undefined;
   readonly clusterToken: string;
   readonly origin?: { readonly state: string; readonly terms: string } | undefined;
-  readonly heir?: string | undefined;
+  readonly resumeSource?: string | undefined;
   readonly resumedAgoMs?: number | undefined;
   readonly accessFlags: readonly string[];
   readonly founders: readonly string[];

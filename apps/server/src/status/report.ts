@@ -128,17 +128,18 @@ export class Reporter {
 
   /** Why this node's disk takes part in no group, or undefined if it does take part. */
   private get absence(): NodeReport["absence"] {
-    const { abstains, groups, standing } = this.node;
-    if (abstains) return standing?.verdict?.type === "retired" ? "retired" : "outdated";
-    return groups.length > 0 && standing?.groups.length === 0 ? "empty" : undefined;
+    const { isQuarantined, groups, admissionStatus } = this.node;
+    if (isQuarantined) return admissionStatus?.stopReason?.type === "clusterReplaced" ? "clusterReplaced" : "outdated";
+    return groups.length > 0 && admissionStatus?.groups.length === 0 ? "empty" : undefined;
   }
 
   async report(): Promise<NodeReport> {
     await this.supervisor.refresh();
     const { node, settings, members } = this;
     const reason = this.reason || this.stall();
-    const { charter, heir } = node.standing ?? {};
-    const resumedMs = Math.max(charter?.resumedMs ?? 0, this.divergedMs ?? 0);
+    const { cluster, resumeSource } = node.admissionStatus ?? {};
+    const { settings: terms, ...origin } = node.origin;
+    const resumedMs = Math.max(cluster?.resumedMs ?? 0, this.divergedMs ?? 0);
     return {
       name: node.name,
       version: version(),
@@ -147,11 +148,11 @@ export class Reporter {
       absence: this.absence,
       movedTo: this.movedTo(),
       clusterToken: settings.clusterToken,
-      origin: node.origin,
-      heir,
+      origin: { ...origin, terms },
+      resumeSource,
       resumedAgoMs: resumedMs > 0 ? Math.max(0, Date.now() - resumedMs) : undefined,
       accessFlags: settings.kept.accessFlags,
-      founders: charter?.founders ?? settings.founders,
+      founders: cluster?.founders ?? settings.founders,
       removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed))],
       pid: process.pid,
       healthy: reason === "",

@@ -1,13 +1,14 @@
 /**
- * Decides who may found a cluster, who may vote in it, and who may rejoin it. PROTOCOL.md in this folder has the rules.
+ * Decides who may found a cluster, who may vote in it, and who may rejoin it. PROTOCOL.md in this folder has the terms
+ * and the rules.
  *
  * Consensus assumes that its members never forget a vote, and that there is only one of each. But operators wipe, copy
- * and roll back disks, and addresses sometimes lead to strangers. Every node runs this process beside its groups, and
+ * and roll back disks, and addresses sometimes lead to foreign nodes. Every node runs this process beside its groups, and
  * lets it say which of them may start, and with whom they may exchange messages.
  *
  * The process has no requests and responses between nodes. Each node sends its peers a {@link Report} of all that it
  * knows. After any input it goes through the rules in {@link Admission.onIdle}, stores what it has concluded, and
- * outputs its {@link Standing}. Reports and outputs wait for the disk (K4), so nobody acts on what a crash could undo.
+ * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (K4), so nobody acts on what a crash could undo.
  */
 
 import { demand, type NodeId, type Process, type RequestId } from "@quorate/kernel";
@@ -16,44 +17,44 @@ import { type Configuration, ORDINALS } from "../log/entry.ts";
 import { initialConfiguration } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
-import { restarted } from "./disk-state.ts";
-import { emptyPage } from "./empty-disk.ts";
-import { charterOf, fitsFirstState, hasDisk, isSecond, mergedView, objectionToOrigin, outranks } from "./founding.ts";
+import { restarted } from "./disk-progress.ts";
+import { emptyState } from "./empty-disk.ts";
+import { identityOf, fitsInitialState, hasDisk, isSecond, mergedView, originMismatch, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
-import { type News, Peers } from "./peers.ts";
-import { type Attendee, endOf, resumed, type Roll, rollOf } from "./resumption.ts";
+import { type ReportBody, Peers } from "./peers.ts";
+import { type DiskReport, endOf, resumed, type ResumePlan, resumePlanOf } from "./resumption.ts";
 import {
   addressIn,
   configurationsOf,
-  firstRoster,
+  firstMembership,
   foundingConfiguration,
   hasHadDisk,
   hasLeft,
   idsIn,
   listsMember,
-  mergedRosters,
+  mergedMemberships,
   presentMembers,
   replacementIn,
-} from "./rosters.ts";
+} from "./memberships.ts";
 import { isSame } from "./same.ts";
-import { isOutdated, withPosition, withSighting } from "./sightings.ts";
-import { groupsToRun, isFirstDisk, waitOf } from "./standing.ts";
+import { isOutdated, withPosition, withStart } from "./last-seen.ts";
+import { groupsToRun, isFirstDisk, waitOf } from "./status.ts";
 import { replacedBy } from "./successors.ts";
 import type {
   AdmissionConfig,
   AdmissionMessage,
   AdmissionRequest,
   AdmissionVocabulary,
-  Charter,
+  ClusterIdentity,
   Contact,
   GroupView,
   Knowledge,
-  Objection,
-  Page,
+  Mismatch,
+  PersistentState,
   Report,
-  Sighting,
-  Standing,
-  Verdict,
+  LastSeen,
+  AdmissionStatus,
+  StopReason,
 } from "./vocabulary.ts";
 
 /** Reports are repeated at this interval, because they may be lost. */
@@ -74,13 +75,13 @@ const GRACE_MS = 1000;
  * second. The wait delays each first start of a single node, so it is no longer than etcd's first election.
  */
 const SOLE_GRACE_MS = 400;
-/** After this many ticks without a leader, a node believes members that it has never heard of. */
-const ADRIFT_TICKS = 5;
+/** After this many ticks without a leader, a node trusts members that it has never heard of. */
+const LEADERLESS_TICKS = 5;
 
 export class Admission implements Process<AdmissionVocabulary> {
   protected readonly config: AdmissionConfig;
   /** What this disk knows. {@link onStart} creates it on an empty disk. */
-  protected page!: Page;
+  protected state!: PersistentState;
   protected readonly peers: Peers = new Peers();
   /** The node's groups, or undefined until the host has described them. */
   private hosted: readonly GroupView[] | undefined;
@@ -88,12 +89,12 @@ export class Admission implements Process<AdmissionVocabulary> {
   private contacts: readonly Contact[];
   private isToldToFound = false;
   private grace: "unused" | "running" | "over" = "unused";
-  /** The voters' runs and logs, while the cluster could resume from them. */
-  private roll: Roll | undefined;
-  /** The id of the last roll from which an operator or another voter has wanted to resume. */
-  private wanted = "";
-  /** A verdict that is not stored, because the node's next start may find things changed. */
-  private finding: Verdict | undefined;
+  /** The plan by which the cluster could resume, while there is one (admission-A11). */
+  private plan: ResumePlan | undefined;
+  /** The id of the last plan that the settings, an operator or another voter have approved. */
+  private approvedId = "";
+  /** A stop reason that is not stored, because it may no longer hold at the node's next start. */
+  private volatileStop: StopReason | undefined;
   /** When this node last counted itself as a member. */
   private memberAt = -Infinity;
   /** The time of day, in milliseconds, at which the process's own clock was 0. */
@@ -104,21 +105,21 @@ export class Admission implements Process<AdmissionVocabulary> {
   private isDirty = false;
   private isSaveDue = false;
   /** What the process has last stored and output. */
-  private readonly last: { page?: Page; standing?: Standing } = {};
+  private readonly last: { state?: PersistentState; status?: AdmissionStatus } = {};
 
   constructor(config: AdmissionConfig) {
     this.config = Object.freeze(config);
     this.contacts = [...config.contacts];
   }
 
-  recover(page: Page): void {
-    this.page = page;
+  recover(state: PersistentState): void {
+    this.state = state;
   }
 
   onStart(ctx: Ctx): void {
     const { run, position, isDamaged, wallMs } = this.config;
-    const stored = this.page as Page | undefined;
-    this.page = stored ?? emptyPage(ctx.self, randomId(ctx), this.config);
+    const stored = this.state as PersistentState | undefined;
+    this.state = stored ?? emptyState(ctx.self, randomId(ctx), this.config);
     // A damaged log has no position. Its start is left out, so that the disk is as good as before if it is repaired.
     if (stored !== undefined && !isDamaged) this.change(restarted(stored, run, position, wallMs));
     this.epochMs = this.config.wallMs - ctx.now;
@@ -131,7 +132,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     switch (request.type) {
       case "position": {
         const message = { type: "position", run: this.config.run, position: request.position } as const;
-        // The position is durable already, and has nothing to do with the page.
+        // The position is durable already, and has nothing to do with the persistent state.
         for (const { name, isOpen } of this.peers.all) if (isOpen) ctx.sendEagerly(name, message);
         return;
       }
@@ -139,21 +140,21 @@ export class Admission implements Process<AdmissionVocabulary> {
         this.hosted = request.groups;
         this.contacts = request.contacts;
         // This cannot wait for `onIdle`, because the leader may be gone by then, or the node may stop.
-        if (this.hasLeader) this.change({ hasServed: true, ledRunMs: this.page.disk.startedMs });
+        if (this.hasLeader) this.change({ hasServed: true, ledRunMs: this.state.disk.startedMs });
         if (this.hasLeader) ctx.setTimer("save", ELECTION_SAVE_MS);
         break;
       case "init":
         this.isToldToFound = true;
         break;
       case "resume":
-        this.wanted = this.roll?.id ?? "";
+        this.approvedId = this.plan?.id ?? "";
         break;
       case "connected":
         this.peers.get(request.peer)?.repeat();
         break;
       case "save":
         this.isSaveDue = true;
-        if (this.last.page !== undefined) this.store(ctx);
+        if (this.last.state !== undefined) this.store(ctx);
     }
     this.isDirty = true;
   }
@@ -173,17 +174,16 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   onMessage(ctx: Ctx, from: NodeId, message: AdmissionMessage): void {
-    // Until the first page is on its way to the disk, the node has nothing that it could answer with.
-    if (this.last.page === undefined) return;
-    if (message.type === "position")
-      return this.onPosition(this.peers.get(from)?.report, message.run, message.position);
+    // Until its first record is on its way to the disk, the node has nothing that it could answer with.
+    if (this.last.state === undefined) return;
+    if (message.type === "position") return this.onPosition(from, message.run, message.position);
     this.isDirty = true;
     if (message.type === "report") return this.onReport(ctx, from, message);
-    // A stranger has a name of its own, so only the challenge says at whose address it is.
+    // A foreign node has a name of its own, so only the challenge says at whose address it is.
     const peer = this.peers.all.find((each) => each.meets(message.echo));
     if (peer === undefined) return;
-    peer.hearStranger(ctx, message.name);
-    if (this.isSuccessor(peer.name, message.replaces, ctx.now)) this.retire(peer.name, false);
+    peer.hearForeignNode(ctx, message.name);
+    if (this.isSuccessor(peer.name, message.replaces, ctx.now)) this.markClusterReplaced(peer.name, false);
   }
 
   private onReport(ctx: Ctx, from: NodeId, report: Report): void {
@@ -192,95 +192,95 @@ export class Admission implements Process<AdmissionVocabulary> {
       "admission-A1: a founder's round leaves room for a later one",
     );
     const isAnswer = report.answers !== "";
-    const isStranger = report.to !== ctx.self || report.seed !== this.config.seed;
-    if (isStranger && !isAnswer) {
-      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: replacedBy(this.page) };
-      ctx.sendEagerly(from, { type: "stranger", ...answer });
+    const isMisdirected = report.to !== ctx.self || report.clusterToken !== this.config.clusterToken;
+    if (isMisdirected && !isAnswer) {
+      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: replacedBy(this.state) };
+      ctx.sendEagerly(from, { type: "wrongNode", ...answer });
     }
-    if (report.seed !== this.config.seed || givenName(report.to) !== givenName(ctx.self)) return;
-    const peer = this.peers.get(from) ?? this.peers.addGuest(ctx, from);
+    if (report.clusterToken !== this.config.clusterToken || givenName(report.to) !== givenName(ctx.self)) return;
+    const peer = this.peers.get(from) ?? this.peers.addNonMember(ctx, from);
     if (peer === undefined || report.name !== from) return;
-    peer.knockedAt = ctx.now;
+    peer.contactedAt = ctx.now;
     const address = report.contacts.find(({ name }) => name === from)?.address;
     // The sender wants `n1+2`, and this is `n1`, or the reverse. One of the two has missed a removal, so get in touch.
-    if (isStranger) return void (peer.address ??= address);
-    const isBelieved = peer.hear(ctx, report);
+    if (isMisdirected) return void (peer.address ??= address);
+    const isVerified = peer.hear(ctx, report);
     // A copy that runs elsewhere must not draw the challenges to itself while the member answers them.
-    if (isBelieved || peer.report === undefined) peer.address = address ?? peer.address;
+    if (isVerified || peer.report === undefined) peer.address = address ?? peer.address;
     if (isAnswer) return;
     peer.echo = report.challenge;
-    if (isBelieved) return;
+    if (isVerified) return;
     // The sender may be a new run of the member, so challenge whoever is at its address. It may also be a copy that runs
-    // elsewhere, so answer it directly too. That tells it where it stands, but not the challenge.
+    // elsewhere, so answer it directly too. The answer tells it whether it is outdated, but has no challenge.
     peer.repeat();
-    this.peers.answer(ctx, peer, this.news, report.run);
+    this.peers.answer(ctx, peer, this.reportBody, report.run);
   }
 
-  private onPosition(report: Report | undefined, run: string, position: number): void {
-    if (report?.run !== run) return;
-    this.change({ sightings: withPosition(this.page.sightings, report, position) });
+  private onPosition(from: NodeId, run: string, position: number): void {
+    const report = this.peers.get(from)?.report;
+    if (report?.run === run) this.change({ lastSeen: withPosition(this.state.lastSeen, report, position) });
   }
 
   /** Goes through the rules, stores what has changed, and tells the peers and the host. */
   onIdle(ctx: Ctx): void {
     if (!this.isDirty || this.hosted === undefined) return;
     this.isDirty = false;
-    if (this.page.charter === undefined) this.join();
-    if (this.page.charter === undefined) this.found(ctx);
-    if (this.page.charter !== undefined) this.yieldToOlder(this.page.charter);
-    if (this.page.charter !== undefined) this.yieldToSuccessor(ctx);
-    const { charter } = this.page;
-    if (charter !== undefined) {
+    if (this.state.cluster === undefined) this.join();
+    if (this.state.cluster === undefined) this.found(ctx);
+    if (this.state.cluster !== undefined) this.yieldToOlder(this.state.cluster);
+    if (this.state.cluster !== undefined) this.yieldToSuccessor(ctx);
+    const { cluster } = this.state;
+    if (cluster !== undefined) {
       this.noticeLostData();
-      this.learnRosters();
-      this.enter(ctx, charter);
+      this.learnMemberships();
+      this.updateDiskId(ctx, cluster);
       this.beginGroups();
       this.resume(ctx);
     }
     this.updatePeers(ctx);
     this.store(ctx);
-    this.peers.report(ctx, this.news);
-    const standing = this.standing(ctx);
-    if (!isSame(standing, this.last.standing)) ctx.output(standing);
-    this.last.standing = standing;
+    this.peers.report(ctx, this.reportBody);
+    const status = this.status(ctx);
+    if (!isSame(status, this.last.status)) ctx.output(status);
+    this.last.status = status;
   }
 
   // An empty disk.
 
   /** Joins a cluster that lists this node, if there is one (admission-A2). */
   private join(): void {
-    const { name, view } = this.page;
+    const { name, view } = this.state;
     const replaced = new Set(this.reports.flatMap(replacedBy));
     const hasRemoved = (offer: Report): boolean => hasLeft(configurationsOf(offer, this.groups), name);
     const offers = this.reports.filter((report) => {
-      const { charter, abstains, contacts } = report;
-      if (charter === undefined || abstains || replaced.has(charter.id) || this.objectionTo(report)) return false;
-      // A cluster that has never served may be the result of a view that the other founders have left behind.
+      const { cluster, isQuarantined, contacts } = report;
+      if (cluster === undefined || isQuarantined || replaced.has(cluster.id) || this.mismatchWith(report)) return false;
+      // A cluster that has never served may come from a view that the other founders have since extended.
       if (!report.hasServed && !hasDisk(view, report.name, report.disk.directory)) return false;
       return hasRemoved(report) || idsIn(this.configurationsOf(report, contacts), name).length > 0;
     });
-    const [best] = offers.toSorted((a, b) => (outranks(a.charter!, b.charter!) ? -1 : 1));
-    if (offers.some((offer) => offer.charter!.id === best!.charter!.id && hasRemoved(offer))) {
-      this.finding = { type: "removed" };
-    } else if (best !== undefined) this.takeOver(best);
+    const [best] = offers.toSorted((a, b) => (outranks(a.cluster!, b.cluster!) ? -1 : 1));
+    if (offers.some((offer) => offer.cluster!.id === best!.cluster!.id && hasRemoved(offer))) {
+      this.volatileStop = { type: "removed" };
+    } else if (best !== undefined) this.adopt(best);
   }
 
   /** Makes this disk one of the cluster that a report describes. */
-  private takeOver({ charter, rosters, hasServed }: Report): void {
-    const { name, disk } = this.page;
-    // Without a group, nothing could enter an added member's disk. Only the others' sightings guard it then.
-    const isAdded = rosters.length === 0 && this.groups.length === 0 && !charter!.founders.includes(name);
-    const diskId = isAdded || hasDisk(charter!.disks, name, disk.directory) ? name : "";
-    this.change({ charter, rosters, hasServed, diskId, isEntered: diskId !== "", view: [], sightings: [] });
+  private adopt({ cluster, memberships, hasServed }: Report): void {
+    const { name, disk } = this.state;
+    // Without a group, nothing could admit an added member's disk. Only the others' last seen positions guard it then.
+    const isAdded = memberships.length === 0 && this.groups.length === 0 && !cluster!.founders.includes(name);
+    const diskId = isAdded || hasDisk(cluster!.disks, name, disk.directory) ? name : "";
+    this.change({ cluster, memberships, hasServed, diskId, isAdmitted: diskId !== "", view: [], lastSeen: [] });
   }
 
   /** Merges the founders' views, and founds the cluster once they agree (admission-A1). */
   private found(ctx: Ctx): void {
     const { founders, founding, origin, storedGroups, wallMs } = this.config;
-    const { name, disk } = this.page;
+    const { name, disk } = this.state;
     if (!founders.includes(name)) return;
-    const others = this.reports.filter((report) => report.charter === undefined && !this.objectionTo(report));
-    let view = mergedView(this.page.view, ...others.map((report) => report.view));
+    const others = this.reports.filter((report) => report.cluster === undefined && !this.mismatchWith(report));
+    let view = mergedView(this.state.view, ...others.map((report) => report.view));
     if (!hasDisk(view, name, disk.directory)) {
       const round = (view.find((founder) => founder.name === name)?.round ?? 0) + 1;
       view = mergedView(view, [{ name, round, directory: disk.directory, sinceMs: wallMs }]);
@@ -291,20 +291,20 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (founding === "init" && !this.isToldToFound) return;
     if (this.reports.some((report) => this.forbidsFounding(report))) return;
     if (!this.haveFoundersAgreed(others) || !this.areEnoughFounders(ctx, view.length)) return;
-    const charter = charterOf(founders, view, origin);
-    const groups = [...this.groups, ...storedGroups].map((id) => firstRoster(id, foundingConfiguration(charter)));
-    this.change({ charter, rosters: mergedRosters([], groups), diskId: name, isEntered: true, view: [] });
+    const cluster = identityOf(founders, view, origin);
+    const groups = [...this.groups, ...storedGroups].map((id) => firstMembership(id, foundingConfiguration(cluster)));
+    this.change({ cluster, memberships: mergedMemberships([], groups), diskId: name, isAdmitted: true, view: [] });
   }
 
   /** Whether a report shows that founding would be wrong: its sender has a cluster that this disk could join, or restored data. */
-  protected forbidsFounding(report: Report): boolean {
-    const objection = this.objectionTo(report);
-    return objection === undefined ? report.hasServed : objection === "otherState" && this.config.origin.state === "";
+  private forbidsFounding(report: Report): boolean {
+    const mismatch = this.mismatchWith(report);
+    return mismatch === undefined ? report.hasServed : mismatch === "otherState" && this.config.origin.state === "";
   }
 
   /** Whether each other disk in this one's view has reported the same view. */
   protected haveFoundersAgreed(reports: readonly Report[]): boolean {
-    const { view } = this.page;
+    const { view } = this.state;
     const agreeing = reports.filter((each) => hasDisk(view, each.name, each.disk.directory) && isSame(each.view, view));
     return agreeing.length === view.length - 1;
   }
@@ -319,40 +319,41 @@ export class Admission implements Process<AdmissionVocabulary> {
       this.grace = "running";
       ctx.setTimer("grace", isSole ? SOLE_GRACE_MS : GRACE_MS);
     }
-    // A node that has only just knocked has not been believed yet, and may be a member of this node's cluster.
-    const isAnswerDue = this.peers.all.some((peer) => peer.isKnocking(ctx.now) && peer.report === undefined);
+    // A node that has made contact but is not verified yet may belong to a cluster that lists this one.
+    const isAnswerDue = this.peers.all.some((peer) => peer.hasRecentContact(ctx.now) && peer.report === undefined);
     return this.grace === "over" && !(isSole && isAnswerDue);
   }
 
   // A disk that belongs to a cluster.
 
   /** Stops if this cluster turns out to be a second one (admission-A8). */
-  protected yieldToOlder(own: Charter): void {
-    const rival = this.reports.find((report) => {
-      const { charter, hasServed, abstains } = report;
-      if (charter === undefined || charter.id === own.id || !hasServed || abstains) return false;
+  protected yieldToOlder(own: ClusterIdentity): void {
+    const { hasServed } = this.state;
+    const other = this.reports.find((report) => {
+      const { cluster, isQuarantined } = report;
+      if (cluster === undefined || cluster.id === own.id || !report.hasServed || isQuarantined) return false;
       // Two clusters may use the same host names, so equal addresses prove nothing. The other cluster must really reach
       // this node when it writes to its own member, instead of merely answering.
-      if (report.answers !== "" || !listsMember(report, this.page.name, this.config.address)) return false;
+      if (report.answers !== "" || !listsMember(report, this.state.name, this.config.address)) return false;
       // Only a disk that holds the other cluster's data can speak for it.
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
-      const yields = !includesMember(removed, report.name) && isSecond(own, charter, this.page.hasServed);
-      if (this.page.isEntered) return yields;
-      return fitsFirstState(this.config, charter) && (yields || outranks(charter, own));
+      const yields = !includesMember(removed, report.name) && isSecond(own, cluster, hasServed);
+      if (this.state.isAdmitted) return yields;
+      return fitsInitialState(this.config, cluster) && (yields || outranks(cluster, own));
     });
-    if (rival === undefined || this.page.ban !== undefined) return;
-    // A disk that no group has entered holds nothing. It has merely heard from the wrong cluster first.
-    if (!this.page.isEntered) {
+    if (other === undefined || this.state.quarantine !== undefined) return;
+    // A disk that no group has admitted holds nothing. It has merely heard from the wrong cluster first.
+    if (!this.state.isAdmitted) {
       for (const peer of this.peers.all) peer.close();
-      return this.takeOver(rival);
+      return this.adopt(other);
     }
-    const witness = { peer: rival.name, cluster: rival.charter!.id };
-    // If this cluster has had another disk of the witness, the operator may have retired the older one on purpose. Then only
-    // the operator knows which cluster counts, so the node stops, but can start again once the witness is gone.
+    const evidence = { peer: other.name, clusterId: other.cluster!.id };
+    // If this cluster has had another disk of that member, the operator may have given up the older cluster on purpose. Then only
+    // the operator knows which cluster counts, so the node stops, but can start again once that disk is gone.
     const disks = this.configurations.flatMap(members).filter((id) => hasHadDisk(own, id));
-    if (this.page.hasServed && includesMember(disks, rival.name)) this.finding = { type: "contested", ...witness };
-    else this.change({ ban: { type: "superseded", ...witness } });
+    if (hasServed && includesMember(disks, other.name)) this.volatileStop = { type: "maybeSecondCluster", ...evidence };
+    else this.change({ quarantine: { type: "secondCluster", ...evidence } });
   }
 
   /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
@@ -360,139 +361,141 @@ export class Admission implements Process<AdmissionVocabulary> {
     for (const report of this.reports) {
       if (!this.isSuccessor(report.name, replacedBy(report), ctx.now)) continue;
       const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
-      this.retire(report.name, isAwaited);
-      // The successor awaits this member's next disk. Keep the data until it has a leader to enter that, and really reaches this node.
-      const canEnter = isAwaited && report.hasLeader && report.answers === "";
-      if (canEnter && this.page.isEntered) this.finding = { type: "replaced" };
+      this.markClusterReplaced(report.name, isAwaited);
+      // The successor awaits this member's next disk. Keep the data until it has a leader to admit that, and really reaches this node.
+      const canAdmit = isAwaited && report.hasLeader && report.answers === "";
+      if (canAdmit && this.state.isAdmitted) this.volatileStop = { type: "diskReplaced" };
     }
   }
 
   private isSuccessor(peer: NodeId, replaces: readonly string[], now: number): boolean {
-    return replaces.includes(this.page.charter?.id ?? "") && this.peers.get(peer)?.isMember(now) === true;
+    return replaces.includes(this.state.cluster?.id ?? "") && this.peers.get(peer)?.isMember(now) === true;
   }
 
   /**
    * Stores that the cluster of `peer` has replaced this one. Otherwise the old members would serve again whenever `peer` is down.
    * @param isAwaited - Whether the successor lists this member, so that the node may stay up until it can rejoin.
    */
-  private retire(peer: NodeId, isAwaited: boolean): void {
-    const { isEntered, ban } = this.page;
+  private markClusterReplaced(peer: NodeId, isAwaited: boolean): void {
+    const { isAdmitted, quarantine } = this.state;
     // A node that was serving until now stops in any case, because its application may still be acting as the leader.
-    if (!isAwaited || (this.hasLeader && !this.abstains)) this.finding = { type: "recovered", peer };
-    // A disk that no group has entered holds no data, and may still go over to the successor (admission-A2). An outdated disk
-    // is retired too, because the old cluster could otherwise resume from it (admission-A11).
-    if (isEntered && (ban === undefined || ban.type === "outdated")) this.change({ ban: { type: "retired", peer } });
+    const isServing = this.hasLeader && !this.isQuarantined;
+    if (!isAwaited || isServing) this.volatileStop = { type: "clusterReplacedMustExit", peer };
+    // A disk that no group has admitted holds no data, and may still go over to the successor (admission-A2). An outdated disk
+    // stores the replacement too, because the old cluster could otherwise resume from it (admission-A11).
+    if (!isAdmitted || (quarantine !== undefined && quarantine.type !== "outdated")) return;
+    this.change({ quarantine: { type: "clusterReplaced", peer } });
   }
 
-  /** Abstains for good if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
+  /** Quarantines the disk for good if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
   protected noticeLostData(): void {
-    const witnesses = this.fellows.filter((report) => isOutdated(this.page, report));
-    // A disk that the rosters do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also
-    // have been entered after this disk's snapshot. So it is believed if it answers at a member's address, and either another
-    // witness agrees, or this node has long been without a leader.
-    const known = witnesses.find((report) => {
-      return this.isMember(report.name, this.configurations) && (witnesses.length > 1 || this.isNewMember(report));
+    const reporters = this.trusted.filter((report) => isOutdated(this.state, report));
+    // A disk that the memberships do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also
+    // have been admitted after this disk's snapshot. So it is trusted if it answers at a member's address, and either another
+    // disk agrees, or this node has long been without a leader.
+    const known = reporters.find((report) => {
+      return this.isMember(report.name, this.configurations) && (reporters.length > 1 || this.isNewMember(report));
     });
-    const own = this.hosted!.some(({ hasDiverged }) => hasDiverged === true) ? this.page : undefined;
-    const witness = own ?? witnesses.find(({ diskId }) => this.isListed(diskId)) ?? known;
-    if (witness === undefined || this.page.ban !== undefined) return;
-    this.change({ ban: { type: "outdated", peer: witness.name } });
+    const own = this.hosted!.some(({ hasDiverged }) => hasDiverged === true) ? this.state : undefined;
+    const reporter = own ?? reporters.find(({ diskId }) => this.isListed(diskId)) ?? known;
+    if (reporter === undefined || this.state.quarantine !== undefined) return;
+    this.change({ quarantine: { type: "outdated", peer: reporter.name } });
   }
 
   /** Merges the configurations that this node's groups and its peers know to be committed. */
-  private learnRosters(): void {
-    const own = this.page.rosters.map((roster) => {
-      const { committed } = this.hosted!.find(({ group }) => group === roster.group) ?? {};
-      // A log that has never heard of this disk is behind the roster, or has yet to be resumed.
+  private learnMemberships(): void {
+    const own = this.state.memberships.map((membership) => {
+      const { committed } = this.hosted!.find(({ group }) => group === membership.group) ?? {};
+      // A log that has never heard of this disk is behind the membership, or has yet to be resumed.
       const listed = committed ? [...members(committed.configuration), ...committed.configuration.removed] : [];
-      return listed.includes(this.page.diskId) ? { ...roster, ...committed } : roster;
+      return listed.includes(this.state.diskId) ? { ...membership, ...committed } : membership;
     });
-    this.change({ rosters: mergedRosters(this.page.rosters, own) });
-    for (const report of this.fellows) {
-      if (!this.abstains && isOutdated(this.page, report)) continue;
-      // Only a present voter can vouch for a proposal, because the others may have made another without a former one.
-      const credible = report.rosters.filter(({ isCertain }) => isCertain || this.voters.includes(report.diskId));
-      this.change({ rosters: mergedRosters(this.page.rosters, credible) });
+    this.change({ memberships: mergedMemberships(this.state.memberships, own) });
+    for (const report of this.trusted) {
+      if (!this.isQuarantined && isOutdated(this.state, report)) continue;
+      // Only a present voter may pass on a proposal, because the others may have made another without a former one.
+      const reliable = report.memberships.filter(({ isAgreed }) => isAgreed || this.voters.includes(report.diskId));
+      this.change({ memberships: mergedMemberships(this.state.memberships, reliable) });
     }
   }
 
   /** Draws an id for a disk that has not founded the cluster, and notices when a group lists it or another one (admission-A3). */
-  protected enter(ctx: Ctx, charter: Charter): void {
-    const { name, diskId, isEntered, ban } = this.page;
+  protected updateDiskId(ctx: Ctx, cluster: ClusterIdentity): void {
+    const { name, diskId, isAdmitted, quarantine } = this.state;
     const listed = idsIn(this.configurations, name);
-    const isOvertaken = listed.some((id) => id > diskId);
-    if (isEntered) {
-      if (isOvertaken && ban === undefined) this.change({ ban: { type: "outdated", peer: "" } });
-    } else if (!isOvertaken) this.change({ isEntered: listed.includes(diskId) });
-    // A disk that abstains is followed by a vacancy. If it drew an id after that, the two would chase each other for ever.
-    else if (this.abstains) return;
-    else if (!this.config.mayRejoin && listed.some((id) => hasHadDisk(charter, id))) {
-      this.finding = { type: "lostDisk" };
+    const hasLaterId = listed.some((id) => id > diskId);
+    if (isAdmitted) {
+      if (hasLaterId && quarantine === undefined) this.change({ quarantine: { type: "outdated", peer: "" } });
+    } else if (!hasLaterId) this.change({ isAdmitted: listed.includes(diskId) });
+    // A quarantined disk is followed by a vacancy. If it drew an id after that, each would replace the other for ever.
+    else if (this.isQuarantined) return;
+    else if (!this.config.mayRejoin && listed.some((id) => hasHadDisk(cluster, id))) {
+      this.volatileStop = { type: "lostDisk" };
     } else {
-      const latest = idsIn(configurationsOf(this.page), name).toSorted().at(-1)!;
+      const latest = idsIn(configurationsOf(this.state), name).toSorted().at(-1)!;
       this.change({ diskId: nextId(latest, 1 + ctx.choose(TAG_VALUES - 1)) });
     }
   }
 
   /**
    * Begins the groups that are new to the cluster, with its present members (admission-A7). That takes two rounds, in each of
-   * which all voters must report the same rosters. The first shows that nobody has made another proposal, and the second that
+   * which all voters must report the same memberships. The first shows that nobody has made another proposal, and the second that
    * everybody has this one. So the group begins only when it no longer matters who loses the vote, and learners need not be asked.
    */
   private beginGroups(): void {
-    if (this.abstains || !this.voters.includes(this.page.diskId)) {
-      return this.change({ rosters: this.page.rosters.filter(({ isCertain }) => isCertain) });
+    if (this.isQuarantined || !this.voters.includes(this.state.diskId)) {
+      return this.change({ memberships: this.state.memberships.filter(({ isAgreed }) => isAgreed) });
     }
-    const added = this.groups.filter((id) => !this.page.rosters.some(({ group }) => group === id));
-    if (added.length > 0 && this.haveVotersSameRosters()) {
-      const proposed = added.map((group) => firstRoster(group, this.membersOfNewGroup(), false));
-      this.change({ rosters: mergedRosters(this.page.rosters, proposed) });
+    const added = this.groups.filter((id) => !this.state.memberships.some(({ group }) => group === id));
+    if (added.length > 0 && this.doVotersAgree()) {
+      const proposed = added.map((group) => firstMembership(group, this.membersOfNewGroup(), false));
+      this.change({ memberships: mergedMemberships(this.state.memberships, proposed) });
     }
-    if (this.page.rosters.every(({ isCertain }) => isCertain) || !this.haveVotersSameRosters()) return;
-    this.change({ rosters: this.page.rosters.map((roster) => ({ ...roster, isCertain: true })) });
+    if (this.state.memberships.every(({ isAgreed }) => isAgreed) || !this.doVotersAgree()) return;
+    this.change({ memberships: this.state.memberships.map((membership) => ({ ...membership, isAgreed: true })) });
   }
 
-  protected haveVotersSameRosters(): boolean {
-    const { charter, diskId, rosters } = this.page;
-    const agreeing = new Set(this.fellows.filter((each) => isSame(each.rosters, rosters)).map((each) => each.diskId));
-    return this.voters.every((id) => id === diskId || !hasHadDisk(charter!, id) || agreeing.has(id));
+  protected doVotersAgree(): boolean {
+    const { cluster, diskId, memberships } = this.state;
+    const agreeing = this.trusted.filter((each) => isSame(each.memberships, memberships)).map((each) => each.diskId);
+    return this.voters.every((id) => id === diskId || !hasHadDisk(cluster!, id) || agreeing.includes(id));
   }
 
   protected membersOfNewGroup(): Configuration {
-    return presentMembers(configurationsOf(this.page));
+    return presentMembers(configurationsOf(this.state));
   }
 
   protected get voters(): readonly NodeId[] {
-    return presentMembers(configurationsOf(this.page)).voters;
+    return presentMembers(configurationsOf(this.state)).voters;
   }
 
-  /** Lets the cluster go on from the latest log if all voters are present, and too many abstain (admission-A11). */
+  /** Lets the cluster go on from the latest log if all voters are present, and too many are quarantined (admission-A11). */
   private resume(ctx: Ctx): void {
-    const reports = this.reports.filter(({ charter }) => charter?.id === this.page.charter!.id);
-    const roll = (this.roll = this.finding === undefined ? this.rollAmong([this.news, ...reports]) : undefined);
-    if (roll === undefined) return;
-    const willing = reports.filter(({ vote }) => vote === roll.id).map(({ diskId }) => diskId);
-    if (willing.length > 0 || this.config.resumesUnasked) this.wanted = roll.id;
-    if (roll.heir !== this.page.diskId || this.wanted !== roll.id || !this.haveAllVoted(roll, willing)) return;
-    this.change(resumed(this.page, roll, 1 + ctx.choose(TAG_VALUES - 1), Math.round(this.epochMs + ctx.now)));
+    const reports = this.reports.filter(({ cluster }) => cluster?.id === this.state.cluster!.id);
+    const plan = (this.plan = this.volatileStop ? undefined : this.planAmong([this.reportBody, ...reports]));
+    if (plan === undefined) return;
+    const approvers = reports.filter(({ vote }) => vote === plan.id).map(({ diskId }) => diskId);
+    if (approvers.length > 0 || this.config.resumesUnasked) this.approvedId = plan.id;
+    if (plan.source !== this.state.diskId || this.approvedId !== plan.id || !this.haveAllVoted(plan, approvers)) return;
+    this.change(resumed(this.state, plan, 1 + ctx.choose(TAG_VALUES - 1), Math.round(this.epochMs + ctx.now)));
     for (const peer of this.peers.all) peer.close();
-    [this.roll, this.finding] = [undefined, { type: "resumes" }];
+    [this.plan, this.volatileStop] = [undefined, { type: "resumes" }];
   }
 
-  protected rollAmong(nodes: readonly Attendee[]): Roll | undefined {
-    return rollOf(this.page, this.groups, nodes);
+  protected planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
+    return resumePlanOf(this.state, this.groups, nodes);
   }
 
-  protected haveAllVoted({ voters, heir }: Roll, willing: readonly NodeId[]): boolean {
-    return voters.every((id) => id === heir || willing.includes(id));
+  protected haveAllVoted({ voters, source }: ResumePlan, approvers: readonly NodeId[]): boolean {
+    return voters.every((id) => id === source || approvers.includes(id));
   }
 
   // Peers.
 
   /** Decides whom the transport should reach, and whose messages the groups may receive. */
   private updatePeers(ctx: Ctx): void {
-    const { configurations, fellows } = this;
-    const reported = fellows.flatMap(({ contacts }) => contacts);
+    const { configurations, trusted } = this;
+    const reported = trusted.flatMap(({ contacts }) => contacts);
     const listed = reported.filter(({ name }) => idsIn(configurations, name).length > 0);
     for (const { name } of [...this.contacts, ...listed]) {
       if (!hasLeft(configurations, name)) this.peers.add(ctx, name);
@@ -503,59 +506,57 @@ export class Admission implements Process<AdmissionVocabulary> {
       peer.address ??= listed.find((contact) => contact.name === name)?.address;
       peer.latestAddress = addressIn(configurations, name);
       if (this.isMember(name, configurations)) peer.memberAt = ctx.now;
-      if (!peer.isMember(ctx.now) && !peer.isKnocking(ctx.now)) this.peers.delete(name);
-      else if (!peer.isMember(ctx.now) || this.abstains) peer.close();
-      else if (peer.report !== undefined) this.accept(peer, peer.report, fellows.includes(peer.report));
+      if (!peer.isMember(ctx.now) && !peer.hasRecentContact(ctx.now)) this.peers.delete(name);
+      else if (!peer.isMember(ctx.now) || this.isQuarantined) peer.close();
+      else if (peer.report !== undefined) this.accept(peer, peer.report, trusted.includes(peer.report));
     }
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
-    // A cluster without any group never has a leader. It is at work once two members have accepted each other, or
+    // A cluster without any group never has a leader. It counts as having served once two members have accepted each other, or
     // at once if it has only one.
-    const isAtWork = this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen);
+    const isFormed = this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen);
     if (this.hasLeader) this.ledAtTick = this.ticks;
-    const { hasServed, sightings, rosters } = this.page;
-    const isCurrent = ({ diskId, state }: Sighting): boolean => {
-      return (
-        this.isListed(diskId, configurationsOf(this.page)) || this.peers.get(nameOf(diskId))?.accepted === state.start
-      );
-    };
+    const { hasServed, lastSeen, memberships } = this.state;
+    const ofAllGroups = configurationsOf(this.state);
+    const isCurrent = ({ diskId, progress }: LastSeen): boolean =>
+      this.isListed(diskId, ofAllGroups) || this.peers.get(nameOf(diskId))?.accepted === progress.start;
     this.change({
-      hasServed: hasServed || (this.groups.length === 0 && isAtWork),
-      sightings: rosters.length > 0 ? sightings.filter(isCurrent) : sightings,
+      hasServed: hasServed || (this.groups.length === 0 && isFormed),
+      lastSeen: memberships.length > 0 ? lastSeen.filter(isCurrent) : lastSeen,
     });
   }
 
   /**
    * Accepts the messages of the run at a member's address, if its disk has lost nothing and has not been replaced
-   * (admission-A6). A disk that waits to be entered is accepted too. It runs no group yet, and the other processes, such as
+   * (admission-A6). A disk that waits to be admitted is accepted too. It runs no group yet, and the other processes, such as
    * a blockchain's, should not have to wait for a majority of the members.
    */
-  protected accept(peer: Peer, report: Report, isFellow: boolean): void {
+  protected accept(peer: Peer, report: Report, isTrusted: boolean): void {
     const { run } = report;
-    if (run === peer.accepted && this.objectionTo(report)) return peer.close();
+    if (run === peer.accepted && this.mismatchWith(report)) return peer.close();
     if (this.config.founding === "none") peer.accepted = run;
-    else if (isFellow && !isOutdated(this.page, report)) {
+    else if (isTrusted && !isOutdated(this.state, report)) {
       peer.accepted = run;
       if (this.isListed(report.diskId)) peer.seenAt = report.address;
-      this.change({ sightings: withSighting(this.page.sightings, report) });
+      this.change({ lastSeen: withStart(this.state.lastSeen, report) });
     }
-    if (run !== peer.accepted) return;
-    peer.isOpen = report.accepts === this.config.run;
+    if (run === peer.accepted) peer.isOpen = report.accepts === this.config.run;
   }
 
-  /** The ids to put into the groups: that of a new disk, or a vacancy in place of a disk that abstains. */
-  private get entrants(): readonly NodeId[] {
+  /** The ids to put into the groups: that of a new disk, or a vacancy in place of a quarantined disk. */
+  private get proposedIds(): readonly NodeId[] {
     return this.reports.flatMap((report) => {
-      const { name, diskId, charter, abstains } = report;
-      if (charter?.id !== this.page.charter?.id || nameOf(diskId) !== name || this.isAtFormerAddress(report)) return [];
-      const id = abstains ? nextId(diskId, 0) : diskId;
+      const { name, diskId, cluster, isQuarantined } = report;
+      if (cluster?.id !== this.state.cluster?.id) return [];
+      if (nameOf(diskId) !== name || this.isAtFormerAddress(report)) return [];
+      const id = isQuarantined ? nextId(diskId, 0) : diskId;
       return idsIn(this.configurations, name).some((listed) => listed < id) ? [id] : [];
     });
   }
 
-  /** Whether a majority of a group's voters finds the same entrant at its member's address (admission-A9). */
-  protected isSeconded(id: NodeId, { voters }: Configuration): boolean {
-    const seconders = new Set(this.fellows.filter(({ entrants }) => entrants.includes(id)).map(({ diskId }) => diskId));
-    return 2 * voters.filter((voter) => voter === this.page.diskId || seconders.has(voter)).length > voters.length;
+  /** Whether a majority of a group's voters proposes the same id for a member (admission-A9). */
+  protected hasMajoritySupport(id: NodeId, { voters }: Configuration): boolean {
+    const others = this.trusted.filter(({ proposedIds }) => proposedIds.includes(id)).map(({ diskId }) => diskId);
+    return 2 * voters.filter((voter) => voter === this.state.diskId || others.includes(voter)).length > voters.length;
   }
 
   // What the reports say.
@@ -565,12 +566,12 @@ export class Admission implements Process<AdmissionVocabulary> {
     return this.peers.all.map(({ report }) => report).filter((report) => report !== undefined);
   }
 
-  /** The reports that can be believed: those from this cluster's members whose disks have lost nothing. */
-  protected get fellows(): readonly Report[] {
-    if (this.page.charter === undefined) return [];
+  /** The reports that can be trusted: those from this cluster's members whose disks have lost nothing. */
+  protected get trusted(): readonly Report[] {
+    if (this.state.cluster === undefined) return [];
     const { configurations } = this;
     return this.reports.filter((report) => {
-      if (report.charter === undefined || this.objectionTo(report)) return false;
+      if (report.cluster === undefined || this.mismatchWith(report)) return false;
       return this.isMember(report.name, configurations) || this.isNewMember(report);
     });
   }
@@ -579,26 +580,26 @@ export class Admission implements Process<AdmissionVocabulary> {
    * Whether a node has become a member while this one was away. Normally a leader brings that news. But if the members that
    * this node knows are gone, the majority may consist of this node and new ones, so it has to take their word for it.
    */
-  protected isNewMember({ name, diskId, rosters }: Report): boolean {
-    if (this.ticks - this.ledAtTick < ADRIFT_TICKS || hasLeft(this.configurations, name)) return false;
-    return rosters.some(({ group, index, configuration }) => {
-      const own = this.page.rosters.find((roster) => roster.group === group);
+  protected isNewMember({ name, diskId, memberships }: Report): boolean {
+    if (this.ticks - this.ledAtTick < LEADERLESS_TICKS || hasLeft(this.configurations, name)) return false;
+    return memberships.some(({ group, index, configuration }) => {
+      const own = this.state.memberships.find((membership) => membership.group === group);
       return index > (own?.index ?? Infinity) && members(configuration).includes(diskId);
     });
   }
 
-  protected objectionTo(report: Report): Objection | undefined {
-    const { charter } = this.page;
-    if (charter !== undefined && report.charter !== undefined) {
-      if (charter.origin.replaces.includes(report.charter.id)) return "outdatedDisk";
-      if (report.charter.id !== charter.id) return "otherCluster";
+  protected mismatchWith(report: Report): Mismatch | undefined {
+    const { cluster } = this.state;
+    if (cluster !== undefined && report.cluster !== undefined) {
+      if (cluster.origin.replaces.includes(report.cluster.id)) return "outdatedDisk";
+      if (report.cluster.id !== cluster.id) return "otherCluster";
       const isReplaced = idsIn(this.configurations, report.name).some((id) => id > report.diskId);
-      if (report.abstains || isReplaced || isOutdated(report, this.page)) return "outdatedDisk";
+      if (report.isQuarantined || isReplaced || isOutdated(report, this.state)) return "outdatedDisk";
       return !this.isListed(report.diskId) && this.isAtFormerAddress(report) ? "formerAddress" : undefined;
     }
-    if (charter !== undefined || this.config.founding === "none") return undefined;
+    if (cluster !== undefined || this.config.founding === "none") return undefined;
     if (!this.hasSameAddresses(report)) return "otherAddresses";
-    return objectionToOrigin(this.config, this.page, report);
+    return originMismatch(this.config, this.state, report);
   }
 
   /**
@@ -634,17 +635,17 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   private get configurations(): readonly Configuration[] {
-    return this.configurationsOf(this.page, this.contacts);
+    return this.configurationsOf(this.state, this.contacts);
   }
 
   /** Returns who the members are, according to a node. In a cluster without any group, only the settings say that. */
   private configurationsOf(knowledge: Knowledge, contacts: readonly Contact[]): readonly Configuration[] {
-    const isLogged = knowledge.charter === undefined || knowledge.rosters.length > 0 || this.groups.length > 0;
+    const isLogged = knowledge.cluster === undefined || knowledge.memberships.length > 0 || this.groups.length > 0;
     if (isLogged) return configurationsOf(knowledge, this.groups);
     return [initialConfiguration({ voters: contacts.map(({ name }) => name) })];
   }
 
-  /** Whether a roster or the host lists a member. A removed one still has its certificate, but is believed no more. */
+  /** Whether a membership or the host lists a member. A removed one still has its certificate, but is no longer trusted. */
   private isMember(name: NodeId, configurations: readonly Configuration[]): boolean {
     if (idsIn(configurations, name).length > 0) return true;
     return this.contacts.some((contact) => contact.name === name) && !hasLeft(configurations, name);
@@ -654,75 +655,74 @@ export class Admission implements Process<AdmissionVocabulary> {
     return configurations.some((configuration) => members(configuration).includes(diskId));
   }
 
-  protected get abstains(): boolean {
-    return this.page.ban !== undefined || this.config.isDamaged;
+  protected get isQuarantined(): boolean {
+    return this.state.quarantine !== undefined || this.config.isDamaged;
   }
 
-  protected change(changes: Partial<Page>): void {
-    this.page = { ...this.page, ...changes };
+  protected change(changes: Partial<PersistentState>): void {
+    this.state = { ...this.state, ...changes };
   }
 
-  /** Stores the page if it has changed. If only the peers' positions have, that waits until a save is due. */
+  /** Stores the persistent state if it has changed. If only the peers' positions have, that waits until a save is due. */
   private store(ctx: Ctx): void {
-    if (!isSame(this.page, this.last.page, this.isSaveDue ? undefined : "position")) {
-      ctx.persist((this.last.page = this.page));
-    }
+    const ignored = this.isSaveDue ? undefined : "position";
+    if (!isSame(this.state, this.last.state, ignored)) ctx.persist((this.last.state = this.state));
     this.isSaveDue = false;
   }
 
-  private get news(): News {
-    const { isEntered: _isEntered, ban, ...knowledge } = this.page;
-    const { abstains, hasLeader, contacts, entrants } = this;
-    const { origin } = this.page.charter ?? this.config;
+  private get reportBody(): ReportBody {
+    const { isAdmitted: _isAdmitted, quarantine, ...knowledge } = this.state;
+    const { isQuarantined, hasLeader, contacts, proposedIds } = this;
+    const { origin } = this.state.cluster ?? this.config;
     const { run, founders, address = "", isDamaged } = this.config;
-    const isStranded = !isDamaged && (abstains ? ban?.type === "outdated" : !hasLeader);
-    const end = isStranded ? endOf(this.hosted!) : undefined;
-    const vote = this.wanted === this.roll?.id ? this.wanted : "";
-    const own = { run, abstains, hasLeader, founders, origin, end, vote, address, contacts, entrants };
+    const mayResume = !isDamaged && (isQuarantined ? quarantine?.type === "outdated" : !hasLeader);
+    const end = mayResume ? endOf(this.hosted!) : undefined;
+    const vote = this.approvedId === this.plan?.id ? this.approvedId : "";
+    const own = { run, isQuarantined, hasLeader, founders, origin, end, vote, address, contacts, proposedIds };
     return Object.assign(knowledge, own);
   }
 
-  private standing(ctx: Ctx): Standing {
-    const { charter, diskId, hasServed, sightings } = this.page;
-    const verdict = this.verdict(ctx);
-    const mayRun = verdict === undefined && !this.abstains;
-    const welcome = charter === undefined ? this.reports.filter((report) => !this.objectionTo(report)) : [];
-    const situation = { groups: this.groups, welcome, isToldToFound: this.isToldToFound };
+  private status(ctx: Ctx): AdmissionStatus {
+    const { cluster, diskId, hasServed, lastSeen } = this.state;
+    const stopReason = this.stopReason(ctx);
+    const mayRun = stopReason === undefined && !this.isQuarantined;
+    const compatible = cluster === undefined ? this.reports.filter((report) => !this.mismatchWith(report)) : [];
+    const situation = { groups: this.groups, compatible, isToldToFound: this.isToldToFound };
     return {
-      charter,
+      cluster,
       diskId,
-      isFirstDisk: isFirstDisk(this.page),
+      isFirstDisk: isFirstDisk(this.state),
       hasServed,
-      groups: mayRun ? groupsToRun(this.page, this.groups) : [],
-      peers: this.peers.all.map((peer) => peer.standing(ctx.now, peer.report && this.objectionTo(peer.report))),
-      met: [...new Set(sightings.map((sighting) => nameOf(sighting.diskId)))].toSorted(),
+      groups: mayRun ? groupsToRun(this.state, this.groups) : [],
+      peers: this.peers.all.map((peer) => peer.status(ctx.now, peer.report && this.mismatchWith(peer.report))),
+      met: [...new Set(lastSeen.map((seen) => nameOf(seen.diskId)))].toSorted(),
       replacements: this.replacements(),
-      heir: this.roll && nameOf(this.roll.heir),
-      wait: mayRun ? waitOf(this.page, this.config, situation) : undefined,
-      verdict,
+      resumeSource: this.plan && nameOf(this.plan.source),
+      wait: mayRun ? waitOf(this.state, this.config, situation) : undefined,
+      stopReason,
     };
   }
 
-  private replacements(): Standing["replacements"] {
-    const { entrants } = this;
-    return this.page.rosters.flatMap(({ group, configuration }) => {
+  private replacements(): AdmissionStatus["replacements"] {
+    const { proposedIds } = this;
+    return this.state.memberships.flatMap(({ group, configuration }) => {
       if (!this.hosted!.some((each) => each.group === group && each.leader === "self")) return [];
-      return entrants
-        .filter((id) => replacementIn(configuration, id).length > 0 && this.isSeconded(id, configuration))
+      return proposedIds
+        .filter((id) => replacementIn(configuration, id).length > 0 && this.hasMajoritySupport(id, configuration))
         .map((diskId) => ({ group, diskId }));
     });
   }
 
-  protected verdict(ctx: Ctx): Verdict | undefined {
-    const { name, diskId, ban } = this.page;
+  protected stopReason(ctx: Ctx): StopReason | undefined {
+    const { name, diskId, quarantine } = this.state;
     const { configurations } = this;
-    if (ban?.type === "superseded") return ban;
-    if (this.finding !== undefined) return this.finding;
-    if (ban?.type === "retired") return ban;
+    if (quarantine?.type === "secondCluster") return quarantine;
+    if (this.volatileStop !== undefined) return this.volatileStop;
+    if (quarantine?.type === "clusterReplaced") return quarantine;
     if (ctx.now - this.memberAt > LINGER_MS) return { type: "removed" };
-    if (this.abstains) {
+    if (this.isQuarantined) {
       const listed = idsIn(configurations, name);
-      return listed.length > 0 && listed.every((id) => id > diskId) ? { type: "replaced" } : ban;
+      return listed.length > 0 && listed.every((id) => id > diskId) ? { type: "diskReplaced" } : quarantine;
     }
     const hasOthers = configurations.some((each) => members(each).some((id) => nameOf(id) !== name));
     return this.config.foundsAlone && hasOthers ? { type: "foundsAlone" } : undefined;

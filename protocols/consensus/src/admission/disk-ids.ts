@@ -4,10 +4,11 @@
  * Consensus relies on a member never forgetting a vote, so to a log, a member with a new disk must be a new member. To
  * operators, clients and certificates it is still `n1`. So the members of a log are really disks:
  *
- * - A disk that has founded the cluster goes by its member's plain name, such as `n1`.
+ * - A disk that has founded the cluster has its member's plain name as its id, such as `n1`.
  * - Every other disk has a tag, as in `n1#0000023fa9c2`. Its first six digits are the disk's generation, and the others
  *   are random. The ids of one member therefore sort by age, and a disk can only be replaced by a later one.
- * - An id that belongs to no disk is a vacancy, such as the plain name of a member that has just been added.
+ * - An id that belongs to no disk is a *vacancy*. It keeps the member's place in the configuration, but nobody can vote
+ *   under it. An example is the plain name of a member that has just been added.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -45,7 +46,7 @@ export function nextId(id: NodeId, random: number): NodeId {
   return `${nameOf(id)}#${digits.join("")}`;
 }
 
-/** Whether an id stands in for a disk that the cluster has gone on without. */
+/** Whether an id is the vacancy that has replaced a quarantined disk. */
 export function isVacancy(id: NodeId): boolean {
   return tagOf(id).endsWith("0".repeat(DIGITS));
 }

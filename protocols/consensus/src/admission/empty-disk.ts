@@ -1,24 +1,28 @@
-/** The first page of an empty disk. */
+/** The first persistent state of an empty disk. */
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { AdmissionConfig, Page } from "./vocabulary.ts";
+import type { AdmissionConfig, PersistentState } from "./vocabulary.ts";
 
-/** Returns the page of a disk at its first start. `directory` is its random id. */
-export function emptyPage(name: NodeId, directory: string, { seed, run, wallMs, position }: AdmissionConfig): Page {
+/** Returns the persistent state of a disk at its first start. `directory` is its random id. */
+export function emptyState(
+  name: NodeId,
+  directory: string,
+  { clusterToken, run, wallMs, position }: AdmissionConfig,
+): PersistentState {
   return {
     name,
-    seed,
+    clusterToken,
     disk: { directory, starts: 1, start: run, startedMs: wallMs, position },
     earlier: [],
     view: [],
-    charter: undefined,
+    cluster: undefined,
     diskId: "",
     hasServed: false,
     ledRunMs: 0,
-    rosters: [],
-    sightings: [],
-    isEntered: false,
-    ban: undefined,
+    memberships: [],
+    lastSeen: [],
+    isAdmitted: false,
+    quarantine: undefined,
   };
 }

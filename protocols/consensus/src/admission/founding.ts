@@ -10,10 +10,18 @@
 import { fingerprint, type NodeId } from "@quorate/kernel";
 
 import { isSame } from "./same.ts";
-import type { AdmissionConfig, Charter, Founder, Objection, Origin, Page, Report } from "./vocabulary.ts";
+import type {
+  AdmissionConfig,
+  ClusterIdentity,
+  Founder,
+  Mismatch,
+  Origin,
+  PersistentState,
+  Report,
+} from "./vocabulary.ts";
 
 /** The origin of a cluster that begins empty and replaces none. */
-export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], terms: "" });
+export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], settings: "" });
 
 /** Merges views. Of two disks with the same name, the one with the higher round stays. */
 export function mergedView(...views: readonly (readonly Founder[])[]): readonly Founder[] {
@@ -26,30 +34,32 @@ export function mergedView(...views: readonly (readonly Founder[])[]): readonly 
   return [...latest.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Whether a view, or the disks of a charter, contain a member's disk. */
+/** Whether a view, or a cluster's founding disks, contain a member's disk. */
 export function hasDisk(view: readonly Founder[], name: NodeId, directory: string): boolean {
   return view.some((founder) => founder.name === name && founder.directory === directory);
 }
 
-/** Returns the charter that a view stands for. Several founders may decide at once, so nothing is drawn here. */
-export function charterOf(founders: readonly NodeId[], disks: readonly Founder[], origin: Origin): Charter {
-  return { id: idOf([disks, origin]), founders, disks, origin, resumedMs: undefined };
+/** Returns the identity of the cluster that a view's disks found. Several founders may decide at once, so nothing here is random. */
+export function identityOf(founders: readonly NodeId[], disks: readonly Founder[], origin: Origin): ClusterIdentity {
+  // The hash includes the names of fields, and founders of different releases must compute the same id.
+  const hashed = { state: origin.state, replaces: origin.replaces, terms: origin.settings };
+  return { id: idOf([disks, hashed]), founders, disks, origin, resumedMs: undefined };
 }
 
 /** Whether a disk is empty, or holds exactly what a cluster's logs begin with. */
-export function fitsFirstState({ origin, founders }: AdmissionConfig, charter: Charter): boolean {
-  return origin.state === "" || (charter.origin.state === origin.state && isSame(charter.founders, founders));
+export function fitsInitialState({ origin, founders }: AdmissionConfig, cluster: ClusterIdentity): boolean {
+  return origin.state === "" || (cluster.origin.state === origin.state && isSame(cluster.founders, founders));
 }
 
 /** Returns why a disk without a cluster can neither join a node's cluster nor found one with it, if it cannot. */
-export function objectionToOrigin(config: AdmissionConfig, page: Page, report: Report): Objection | undefined {
-  const { charter, origin, view } = report;
-  if (charter !== undefined && !fitsFirstState(config, charter)) return "otherState";
+export function originMismatch(config: AdmissionConfig, state: PersistentState, report: Report): Mismatch | undefined {
+  const { cluster, origin, view } = report;
+  if (cluster !== undefined && !fitsInitialState(config, cluster)) return "otherState";
   // Two founders must have the same settings, also if the other one has decided since this one last started.
-  const isFellowFounder = view.length > 0 || hasDisk(charter?.disks ?? [], page.name, page.disk.directory);
-  if (!isFellowFounder || page.view.length === 0) return undefined;
-  if (!isSame(origin, config.origin, "terms")) return "otherState";
-  const isAgreed = isSame((charter ?? report).founders, config.founders) && origin.terms === config.origin.terms;
+  const isCofounder = view.length > 0 || hasDisk(cluster?.disks ?? [], state.name, state.disk.directory);
+  if (!isCofounder || state.view.length === 0) return undefined;
+  if (!isSame(origin, config.origin, "settings")) return "otherState";
+  const isAgreed = isSame((cluster ?? report).founders, config.founders) && origin.settings === config.origin.settings;
   return isAgreed ? undefined : "otherFounders";
 }
 
@@ -63,25 +73,25 @@ export function idOf(facts: unknown): string {
  * did not hear of the one that they had. One that replaces the other, begins with another state, or has resumed
  * later, is meant to exist.
  */
-function isIntended(a: Charter, b: Charter): boolean {
+function isIntended(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (b.origin.replaces.includes(a.id)) return false;
   if (a.origin.replaces.includes(b.id)) return true;
   return a.origin.state === b.origin.state ? (a.resumedMs ?? -1) > (b.resumedMs ?? -1) : a.origin.state !== "";
 }
 
-/** Whether the cluster `own` must give way to `other`, which has been at work (admission-A8). */
-export function isSecond(own: Charter, other: Charter, hasServed: boolean): boolean {
+/** Whether the cluster `own` must give way to `other`, which has served (admission-A8). */
+export function isSecond(own: ClusterIdentity, other: ClusterIdentity, hasServed: boolean): boolean {
   return !isIntended(own, other) && (!hasServed || isOlder(other, own));
 }
 
 /** Whether a disk without data should join `a` rather than `b`: the later of two intended clusters, or the earlier of two others. */
-export function outranks(a: Charter, b: Charter): boolean {
+export function outranks(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (isIntended(a, b)) return !isIntended(b, a) || isOlder(b, a);
   return !isIntended(b, a) && isOlder(a, b);
 }
 
 /** Whether the cluster `a` was founded before `b`. */
-function isOlder(a: Charter, b: Charter): boolean {
-  const foundedMs = ({ disks }: Charter): number => Math.max(...disks.map(({ sinceMs }) => sinceMs));
+function isOlder(a: ClusterIdentity, b: ClusterIdentity): boolean {
+  const foundedMs = ({ disks }: ClusterIdentity): number => Math.max(...disks.map(({ sinceMs }) => sinceMs));
   return foundedMs(a) === foundedMs(b) ? a.id < b.id : foundedMs(a) < foundedMs(b);
 }

@@ -11,15 +11,15 @@ import type {
   AdmissionMessage,
   AdmissionRequest,
   AdmissionVocabulary,
-  Charter,
+  ClusterIdentity,
   Contact,
-  Page,
-  PeerStanding,
+  PersistentState,
+  PeerStatus,
   Report,
-  Roster,
-  Standing,
+  GroupMembership,
+  AdmissionStatus,
 } from "./vocabulary.ts";
-import { admissionMessageCodec, pageCodec } from "./wire.ts";
+import { admissionMessageCodec, persistentStateCodec } from "./wire.ts";
 
 export const FOUNDERS: readonly NodeId[] = ["n1", "n2", "n3"];
 
@@ -27,44 +27,44 @@ export function contactsOf(names: readonly NodeId[]): readonly Contact[] {
   return names.map((name) => ({ name, address: `at-${name}` }));
 }
 
-export function charterAt(sinceMs: number): Charter {
+export function clusterAt(sinceMs: number): ClusterIdentity {
   const disks = FOUNDERS.map((name) => ({ name, round: 1, directory: `disk-${name}`, sinceMs }));
   return { id: `cluster-${sinceMs}`, founders: FOUNDERS, disks, origin: NO_ORIGIN, resumedMs: undefined };
 }
 
-/** Returns the rosters of a cluster with one group. */
-export function rostersOf(
+/** Returns the memberships of a cluster with one group. */
+export function membershipsOf(
   voters: readonly NodeId[],
   index: number,
   removed: readonly NodeId[] = [],
-): readonly Roster[] {
+): readonly GroupMembership[] {
   const initial = initialConfiguration({ voters: FOUNDERS });
-  return [{ group: 1, initial, configuration: initialConfiguration({ voters, removed }), index, isCertain: true }];
+  return [{ group: 1, initial, configuration: initialConfiguration({ voters, removed }), index, isAgreed: true }];
 }
 
-/** Returns the page of a disk in a cluster of the {@link FOUNDERS} that has been at work. */
-export function pageOf(diskId: NodeId, changes: Partial<Page> = {}): Page {
+/** Returns the persistent state of a disk in a cluster of the {@link FOUNDERS} that has served. */
+export function stateOf(diskId: NodeId, changes: Partial<PersistentState> = {}): PersistentState {
   const name = nameOf(diskId);
   const disk = { directory: `disk-${diskId}`, starts: 1, start: `run-${diskId}`, startedMs: 0, position: 0 };
-  const cluster = { charter: charterAt(1), hasServed: true, rosters: rostersOf(FOUNDERS, 0), sightings: [] };
+  const cluster = { cluster: clusterAt(1), hasServed: true, memberships: membershipsOf(FOUNDERS, 0), lastSeen: [] };
   return {
     name,
-    seed: "",
+    clusterToken: "",
     disk,
     earlier: [],
     view: [],
     diskId,
     ledRunMs: 0,
-    isEntered: true,
-    ban: undefined,
+    isAdmitted: true,
+    quarantine: undefined,
     ...cluster,
     ...changes,
   };
 }
 
-/** Returns a report to n1 from the disk that {@link pageOf} describes. It echoes no challenge yet. */
+/** Returns a report to n1 from the disk that {@link stateOf} describes. It echoes no challenge yet. */
 export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report {
-  const { isEntered: _isEntered, ban: _ban, ...knowledge } = pageOf(diskId);
+  const { isAdmitted: _isEntered, quarantine: _ban, ...knowledge } = stateOf(diskId);
   const envelope = {
     to: "n1",
     run: knowledge.disk.start,
@@ -79,15 +79,15 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
     type: "report",
     ...knowledge,
     ...envelope,
-    abstains: false,
+    isQuarantined: false,
     hasLeader: true,
-    origin: changes.charter?.origin ?? NO_ORIGIN,
+    origin: changes.cluster?.origin ?? NO_ORIGIN,
     end: undefined,
     vote: "",
     founders: FOUNDERS,
     address: `at-${knowledge.name}`,
     contacts,
-    entrants: [],
+    proposedIds: [],
     ...changes,
   };
 }
@@ -95,7 +95,7 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
 export function configOf(name: NodeId, changes: Partial<AdmissionConfig> = {}): AdmissionConfig {
   return {
     run: `now-${name}`,
-    seed: "",
+    clusterToken: "",
     contacts: contactsOf(FOUNDERS),
     address: `at-${name}`,
     founders: FOUNDERS,
@@ -114,8 +114,8 @@ export function configOf(name: NodeId, changes: Partial<AdmissionConfig> = {}): 
 
 /** The node n1, with an instant disk and at first one group. All that it sends and stores passes through the codecs. */
 export class TestNode {
-  standing!: Standing;
-  page!: Page;
+  status!: AdmissionStatus;
+  state!: PersistentState;
   readonly sent: { readonly to: NodeId; readonly message: AdmissionMessage }[] = [];
   /** The timers that the process has set. Only {@link fire} makes one expire. */
   readonly timers: Set<string> = new Set();
@@ -123,20 +123,23 @@ export class TestNode {
   private readonly ctx: Context<AdmissionVocabulary> & { now: number };
   private sequence = 0;
 
-  constructor(page: Page | undefined, config: Partial<AdmissionConfig> = {}) {
+  constructor(state: PersistentState | undefined, config: Partial<AdmissionConfig> = {}) {
     const random = new Random(1);
     const send = (to: NodeId, message: AdmissionMessage): void => {
       this.sent.push({ to, message: decode(admissionMessageCodec, encode(admissionMessageCodec, message)) });
     };
-    const output = (standing: Standing): void => void (this.standing = standing);
-    const persist = (record: Page): number => ((this.page = decode(pageCodec, encode(pageCodec, record))), 0);
+    const output = (status: AdmissionStatus): void => void (this.status = status);
+    const persist = (record: PersistentState): number => (
+      (this.state = decode(persistentStateCodec, encode(persistentStateCodec, record))),
+      0
+    );
     const nothing = (): void => {};
     const ignored = { reply: nothing, replyEagerly: nothing, checkpoint: nothing, note: nothing };
     const timers = { now: 0, setTimer: (timer: string) => void this.timers.add(timer), cancelTimer: nothing };
     const effects = { send, sendEagerly: send, output, outputEagerly: output, persist };
     this.ctx = { self: "n1", choose: (count) => random.below(count), ...ignored, ...timers, ...effects };
     this.process = new Admission(configOf("n1", config));
-    if (page !== undefined) this.process.recover(page);
+    if (state !== undefined) this.process.recover(state);
     this.process.onStart(this.ctx);
     this.setLeader("none");
   }
@@ -184,7 +187,7 @@ export class TestNode {
     return challenges.findLast((challenge) => challenge !== "") ?? "";
   }
 
-  peer(name: NodeId): PeerStanding | undefined {
-    return this.standing.peers.find((peer) => peer.name === name);
+  peer(name: NodeId): PeerStatus | undefined {
+    return this.status.peers.find((peer) => peer.name === name);
   }
 }

@@ -1,7 +1,7 @@
 export { Admission } from "./admission.ts";
 export { givenName, isVacancy, listedId, nameOf, tagOf } from "./disk-ids.ts";
 export { NO_ORIGIN } from "./founding.ts";
-export type { Attendee, Roll } from "./resumption.ts";
-export { configurationsOf, replacementIn } from "./rosters.ts";
+export type { DiskReport, ResumePlan } from "./resumption.ts";
+export { configurationsOf, replacementIn } from "./memberships.ts";
 export type * from "./vocabulary.ts";
-export { admissionMessageCodec, pageCodec } from "./wire.ts";
+export { admissionMessageCodec, persistentStateCodec } from "./wire.ts";

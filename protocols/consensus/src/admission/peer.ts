@@ -3,12 +3,12 @@
  *
  * Anybody can send a message under a member's name: a copy of its disk that was started elsewhere has even its
  * certificate. But only the real member receives what is sent to its address. So each report carries a random challenge,
- * and a run is believed only after it has echoed one. That also keeps out delayed reports of runs that have ended.
+ * and a run counts as *verified* only after it has echoed one. That also keeps out delayed reports of runs that have ended.
  */
 
 import type { Context, NodeId } from "@quorate/kernel";
 
-import type { AdmissionVocabulary, Objection, PeerStanding, Report } from "./vocabulary.ts";
+import type { AdmissionVocabulary, Mismatch, PeerStatus, Report } from "./vocabulary.ts";
 
 export type Ctx = Context<AdmissionVocabulary>;
 
@@ -42,17 +42,17 @@ export class Peer {
   echo = "";
   /** The latest report of the run that was last found at the peer's address. */
   report: Report | undefined;
-  /** If a node with another name or seed was found there instead, its name. */
-  stranger: NodeId | undefined;
-  /** The run whose messages this node accepts, or "". It stays while a stranger or a copy answers at the address. */
+  /** If a node with another name or cluster token was found there instead, its name. */
+  foreignName: NodeId | undefined;
+  /** The run whose messages this node accepts, or "". It stays while a foreign node or a copy answers at the address. */
   accepted = "";
   /** Whether the accepted run accepts this node's messages too. */
   isOpen = false;
-  /** When a node of this name last sent something, whether or not it was believed. */
-  knockedAt: number = -Infinity;
+  /** When a node of this name last sent something, whether or not it was verified. */
+  contactedAt: number = -Infinity;
   /** When the peer was last known to be a member. */
   memberAt: number = -Infinity;
-  /** Stands for the peer's own part of the last report that it was sent. It is "" if the next report is due anyway. */
+  /** The challenge, echo and accepted run of the last report to this peer. If one differs now, a new report is due. */
   sent = "";
   private heardAt = -Infinity;
   private changes = 0;
@@ -70,15 +70,15 @@ export class Peer {
       this.challenge = randomId(ctx);
     } else if (report.sequence <= this.report.sequence) return true;
     this.report = report;
-    this.stranger = undefined;
+    this.foreignName = undefined;
     this.heardAt = ctx.now;
     return true;
   }
 
-  /** Notes that a stranger has echoed the challenge. */
-  hearStranger(ctx: Ctx, name: NodeId): void {
+  /** Notes that a foreign node has echoed the challenge. */
+  hearForeignNode(ctx: Ctx, name: NodeId): void {
     this.report = undefined;
-    this.stranger = name;
+    this.foreignName = name;
     this.heardAt = ctx.now;
   }
 
@@ -93,8 +93,8 @@ export class Peer {
   }
 
   /** Whether a node of this name has sent something lately. */
-  isKnocking(now: number): boolean {
-    return now - this.knockedAt <= SILENT_MS;
+  hasRecentContact(now: number): boolean {
+    return now - this.contactedAt <= SILENT_MS;
   }
 
   /** Makes the next report due, even if it says nothing new. */
@@ -107,13 +107,13 @@ export class Peer {
     this.repeat();
     if (now - this.heardAt <= SILENT_MS) return;
     this.report = undefined;
-    this.stranger = undefined;
+    this.foreignName = undefined;
   }
 
-  /** @param objection - The objection to the peer's report, if it has sent one. */
-  standing(now: number, objection: Objection | undefined): PeerStanding {
-    const { name, address = "", latestAddress, accepted: run, isOpen, stranger } = this;
-    const strange = stranger === name ? "otherSeed" : "otherName";
+  /** @param mismatch - The mismatch that the peer's latest report shows, if any. */
+  status(now: number, mismatch: Mismatch | undefined): PeerStatus {
+    const { name, address = "", latestAddress, accepted: run, isOpen, foreignName } = this;
+    const foreign = foreignName === name ? "otherToken" : "otherName";
     const isMember = this.isMember(now);
     return {
       name,
@@ -122,7 +122,7 @@ export class Peer {
       isMember,
       run,
       isOpen,
-      objection: stranger === undefined ? objection : strange,
+      mismatch: foreignName === undefined ? mismatch : foreign,
     };
   }
 

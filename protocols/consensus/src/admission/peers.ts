@@ -7,15 +7,15 @@ import { isSame } from "./same.ts";
 import type { Report } from "./vocabulary.ts";
 
 /** How many nodes that are not members are answered at a time. */
-const MAX_GUESTS = 16;
+const MAX_NON_MEMBERS = 16;
 
 /** The part of a report that is the same for all peers. */
-export type News = Omit<Report, "type" | "to" | "sequence" | "challenge" | "echo" | "answers" | "accepts">;
+export type ReportBody = Omit<Report, "type" | "to" | "sequence" | "challenge" | "echo" | "answers" | "accepts">;
 
 export class Peers {
   private readonly byName: Map<NodeId, Peer> = new Map();
   private sequence = 0;
-  private lastNews: News | undefined;
+  private lastBody: ReportBody | undefined;
 
   get all(): readonly Peer[] {
     return [...this.byName.values()];
@@ -31,8 +31,8 @@ export class Peers {
   }
 
   /** Adds a node that has sent a report without being a member, if there is room for it. */
-  addGuest(ctx: Ctx, name: NodeId): Peer | undefined {
-    if (this.all.filter((peer) => !peer.isMember(ctx.now)).length < MAX_GUESTS) this.add(ctx, name);
+  addNonMember(ctx: Ctx, name: NodeId): Peer | undefined {
+    if (this.all.filter((peer) => !peer.isMember(ctx.now)).length < MAX_NON_MEMBERS) this.add(ctx, name);
     return this.get(name);
   }
 
@@ -41,22 +41,22 @@ export class Peers {
   }
 
   /** Sends a report to each peer that does not have the present one. Later positions alone are no reason for that. */
-  report(ctx: Ctx, news: News): void {
-    const isNews = !isSame(news, this.lastNews, "position");
+  report(ctx: Ctx, reportBody: ReportBody): void {
+    const hasChanged = !isSame(reportBody, this.lastBody, "position");
     for (const peer of this.byName.values()) {
       const envelope = [peer.challenge, peer.echo, peer.accepted].join();
-      if (isNews || envelope !== peer.sent) ctx.send(peer.name, this.reportTo(peer, news));
+      if (hasChanged || envelope !== peer.sent) ctx.send(peer.name, this.reportTo(peer, reportBody));
       peer.sent = envelope;
     }
-    this.lastNews = news;
+    this.lastBody = reportBody;
   }
 
   /** Sends a report to one run of a peer, wherever that is. So the report must not contain the challenge. */
-  answer(ctx: Ctx, peer: Peer, news: News, run: string): void {
-    ctx.send(peer.name, { ...this.reportTo(peer, news), challenge: "", answers: run });
+  answer(ctx: Ctx, peer: Peer, reportBody: ReportBody, run: string): void {
+    ctx.send(peer.name, { ...this.reportTo(peer, reportBody), challenge: "", answers: run });
   }
 
-  private reportTo({ name: to, challenge, echo, accepted: accepts }: Peer, news: News): Report {
-    return { type: "report", ...news, to, sequence: ++this.sequence, challenge, echo, answers: "", accepts };
+  private reportTo({ name: to, challenge, echo, accepted: accepts }: Peer, reportBody: ReportBody): Report {
+    return { type: "report", ...reportBody, to, sequence: ++this.sequence, challenge, echo, answers: "", accepts };
   }
 }

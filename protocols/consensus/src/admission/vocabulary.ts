@@ -1,9 +1,9 @@
-/** The settings, messages, records, requests and outputs of the admission process. */
+/** The settings, messages, records, requests and outputs of the admission process. PROTOCOL.md explains the terms. */
 
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
 import type { Configuration, Index, Term } from "../log/entry.ts";
-import type { DiskState, Lineage } from "./disk-state.ts";
+import type { DiskProgress, RunHistory } from "./disk-progress.ts";
 
 /** A member and its address. The address is in the host's own format, and is "" if the transport needs none. */
 export interface Contact {
@@ -22,19 +22,19 @@ export type FoundingRule = "init" | "all" | "majority" | "none";
 
 /** What a cluster begins with. Founders agree only if their origins are equal. */
 export interface Origin {
-  /** Identifies the first state, such as a backup. It is "" for a cluster that begins empty. */
+  /** Identifies the initial state, such as a backup. It is "" for a cluster that begins empty. */
   readonly state: string;
   /** The ids of the clusters that this one replaces, the latest first. Their members stop when they meet it (admission-A10). */
   readonly replaces: readonly string[];
-  /** Anything else that must be the same on all members for the cluster's whole life, in the host's own format. */
-  readonly terms: string;
+  /** The founding settings: anything else that must be the same on all members for the cluster's whole life, in the host's own format. */
+  readonly settings: string;
 }
 
 export interface AdmissionConfig {
   /** A random id for this start of the node. The transport marks the node's messages or connections with it. */
   readonly run: string;
-  /** The operator's name or token for the cluster, which never changes. Nodes with different seeds are strangers. */
-  readonly seed: string;
+  /** The operator's name or token for the cluster, which never changes. Nodes with different tokens ignore each other. */
+  readonly clusterToken: string;
   /** The members in the node's settings, including the node itself. */
   readonly contacts: readonly Contact[];
   /** The address at which the others reach this node, or undefined if the node does not know it. */
@@ -48,13 +48,13 @@ export interface AdmissionConfig {
   readonly foundsAlone: boolean;
   /** Whether an empty disk may take the place of a lost one. */
   readonly mayRejoin: boolean;
-  /** What a cluster would begin with if this disk founded one. A disk with a first state joins no cluster with another. */
+  /** What a cluster would begin with if this disk founded one. A disk with an initial state joins no cluster with another. */
   readonly origin: Origin;
   /** Whether a cluster whose majority was rolled back goes on without waiting for an operator (admission-A11). */
   readonly resumesUnasked: boolean;
   /** The ids of the groups that have records on the disk. Before the founding, only a restored disk has any. */
   readonly storedGroups: readonly number[];
-  /** Whether the disk's log cannot be read. The node then abstains until the cluster has replaced the disk. */
+  /** Whether the disk's log cannot be read. The disk is then quarantined until the cluster has replaced the disk. */
   readonly isDamaged: boolean;
   /** The position of the last durable record in the disk's log. */
   readonly position: number;
@@ -65,28 +65,29 @@ export interface AdmissionConfig {
 /** An empty disk that is ready to found a cluster. */
 export interface Founder {
   readonly name: NodeId;
-  /** Decides between two disks of the same founder: the one with the higher round counts. */
+  /** Rises when a founder's disk is wiped during the founding. Of two disks of one founder, the higher round counts. */
   readonly round: number;
+  /** The disk's random id, as in {@link DiskProgress}. */
   readonly directory: string;
   /** The time of day at which the disk became a founder, in milliseconds. */
   readonly sinceMs: number;
 }
 
 /** What the founders have agreed on. It never changes, but a cluster that resumes gets a new one (admission-A11). */
-export interface Charter {
+export interface ClusterIdentity {
   /** The cluster's id. It is random, because it is a hash of the founding disks' random ids. */
   readonly id: string;
   /** The names of the first voters. */
   readonly founders: readonly NodeId[];
-  /** The founders that were present. Only these disks ever go by their members' plain names. */
+  /** The founders that were present. Only these disks ever have their members' plain names as ids. */
   readonly disks: readonly Founder[];
   readonly origin: Origin;
   /** If this cluster has resumed another from rolled-back disks, the time of day at which it did, in milliseconds. */
   readonly resumedMs: number | undefined;
 }
 
-/** The disks that are the members of one group. */
-export interface Roster {
+/** Says which disks are the members of one group. */
+export interface GroupMembership {
   readonly group: number;
   /** The members with which the group's log begins. */
   readonly initial: Configuration;
@@ -94,7 +95,7 @@ export interface Roster {
   readonly configuration: Configuration;
   readonly index: Index;
   /** False while `initial` is only a proposal for a new group, which some voter may not know yet (admission-A7). */
-  readonly isCertain: boolean;
+  readonly isAgreed: boolean;
 }
 
 /** The end of a log. Of two logs, the one whose last entry has the higher term is the later one, or else the longer one. */
@@ -103,48 +104,51 @@ export interface LogEnd {
   readonly index: Index;
 }
 
-/** The latest state in which a member has seen another member's disk. */
-export interface Sighting {
+/** The last seen position of another member's disk. A disk that is behind it later has lost data (admission-A5). */
+export interface LastSeen {
   readonly diskId: NodeId;
-  readonly state: DiskState;
+  readonly progress: DiskProgress;
 }
 
 /** What a disk knows about itself and its cluster, and tells its peers. */
-export interface Knowledge extends Lineage {
+export interface Knowledge extends RunHistory {
   readonly name: NodeId;
-  readonly seed: string;
+  readonly clusterToken: string;
   /** Before the founding, the founders' disks that this one has heard of, sorted by name. */
   readonly view: readonly Founder[];
-  readonly charter: Charter | undefined;
+  readonly cluster: ClusterIdentity | undefined;
   /** The id under which the logs know this disk, or "" if it has none yet. */
   readonly diskId: NodeId;
-  /** Whether this disk has seen its cluster at work. */
+  /** Whether this disk has ever seen a leader in its cluster, so that clients may have written to it. */
   readonly hasServed: boolean;
   /** The `startedMs` of the last run in which this disk had a leader, or 0. */
   readonly ledRunMs: number;
   /** Sorted by group. */
-  readonly rosters: readonly Roster[];
-  readonly sightings: readonly Sighting[];
+  readonly memberships: readonly GroupMembership[];
+  readonly lastSeen: readonly LastSeen[];
 }
 
 /** All that the process stores. It is small, so each record holds the whole of it, and only the last one counts. */
-export interface Page extends Knowledge {
-  /** Whether a group has listed this disk. From then on it may have voted, so it keeps its id. */
-  readonly isEntered: boolean;
+export interface PersistentState extends Knowledge {
+  /** Whether a group has committed this disk's id. From then on it may have voted, so it keeps its id. */
+  readonly isAdmitted: boolean;
   /** Why this disk must never take part again, if it must not. */
-  readonly ban: Ban | undefined;
+  readonly quarantine: Quarantine | undefined;
 }
 
-export type Ban =
+/** Why a disk must never vote or serve again. It keeps its data, so that an operator can still recover from it. */
+export type Quarantine =
   /**
-   * The disk does not fit its cluster's history, and `peer` says who has found that. Another member has seen a later state of the
-   * disk. If it is the disk's own member, a leader has contradicted its committed entries. If it is "", a group has replaced the disk.
+   * The disk does not fit its cluster's history. `peer` says how that was found:
+   * - If it is another member, that member has seen a later state of the disk.
+   * - If it is the disk's own member, a leader has contradicted the disk's committed entries.
+   * - If it is "", a group has replaced the disk by another.
    */
   | { readonly type: "outdated"; readonly peer: NodeId }
   /** The disk's cluster has been replaced by that of `peer`, after a recovery or a resumption (admission-A10). */
-  | { readonly type: "retired"; readonly peer: NodeId }
-  /** The disk belongs to a second cluster. `peer` is a member of the first, whose id is `cluster`. */
-  | { readonly type: "superseded"; readonly peer: NodeId; readonly cluster: string };
+  | { readonly type: "clusterReplaced"; readonly peer: NodeId }
+  /** The disk belongs to a second cluster. `peer` is a member of the first, whose id is `clusterId`. */
+  | { readonly type: "secondCluster"; readonly peer: NodeId; readonly clusterId: string };
 
 /** Everything that one node has to tell another. It is sent whenever it changes, and once a second. */
 export interface Report extends Knowledge {
@@ -162,30 +166,30 @@ export interface Report extends Knowledge {
   readonly answers: string;
   /** The recipient's run whose messages the sender accepts, or "". */
   readonly accepts: string;
-  /** Whether the sender's disk is outdated or damaged, and takes no part. */
-  readonly abstains: boolean;
+  /** Whether the sender's disk takes no part, because it has a {@link Quarantine} or its log is damaged. */
+  readonly isQuarantined: boolean;
   /** Whether one of the sender's groups has a leader. */
   readonly hasLeader: boolean;
   readonly founders: readonly NodeId[];
-  /** The origin in the sender's charter, or else the one with which it would found a cluster. */
+  /** The origin in the sender's cluster identity, or else the one with which it would found a cluster. */
   readonly origin: Origin;
   /** The sum of the ends of the sender's logs. It is undefined while they have a leader, or cannot be used. */
   readonly end: LogEnd | undefined;
-  /** The id of the roll from which the sender is willing to resume the cluster, or "" (admission-A11). */
+  /** The id of the plan by which the sender is willing to resume the cluster, or "" (admission-A11). */
   readonly vote: string;
   /** The sender's address according to its own settings, or "" if they do not say. */
   readonly address: string;
   /** The members as the sender reaches them, including itself. */
   readonly contacts: readonly Contact[];
   /** The ids that the sender would put into the groups, because of the disks that it finds at the members' addresses. */
-  readonly entrants: readonly NodeId[];
+  readonly proposedIds: readonly NodeId[];
 }
 
 export type AdmissionMessage =
   | Report
-  /** Answers a report that was meant for another name, or has another seed. */
+  /** Answers a report that was meant for another name, or has another cluster token. */
   | {
-      readonly type: "stranger";
+      readonly type: "wrongNode";
       readonly name: NodeId;
       readonly echo: string;
       readonly answers: string;
@@ -199,7 +203,7 @@ export interface GroupView {
   readonly group: number;
   readonly leader: "self" | "other" | "none";
   /** The configuration in force, if it is committed and not joint. */
-  readonly committed: Pick<Roster, "configuration" | "index"> | undefined;
+  readonly committed: Pick<GroupMembership, "configuration" | "index"> | undefined;
   /** The end of the group's log. The host may leave it out while the group runs and has a leader. */
   readonly end?: LogEnd | undefined;
   /** Whether a leader has contradicted an entry that this node's log knows to be committed. */
@@ -214,24 +218,24 @@ export type AdmissionRequest =
   | { readonly type: "position"; readonly position: number }
   /** An operator has told this node to found the cluster. */
   | { readonly type: "init" }
-  /** An operator has told the cluster to resume from the disk of {@link Standing.heir}. Without an heir, it does nothing. */
+  /** An operator has told the cluster to resume from the disk of {@link AdmissionStatus.resumeSource}. If there is none, it does nothing. */
   | { readonly type: "resume" }
   /** The transport has just connected to a peer, so earlier messages were probably lost. */
   | { readonly type: "connected"; readonly peer: NodeId }
   /** Stores the peers' latest positions within this step, because the node is about to stop. */
   | { readonly type: "save" };
 
-/** Why a node has nothing to do with the one that answers at a member's address. */
-export type Objection =
+/** Why a node exchanges no messages with the one that answers at a member's address. */
+export type Mismatch =
   /** That node has another name. */
   | "otherName"
   /** The operator has given it another name or token for the cluster. */
-  | "otherSeed"
-  /** One of the two has a first state, such as a backup, with which the other does not begin. */
+  | "otherToken"
+  /** One of the two has an initial state, such as a backup, with which the other does not begin. */
   | "otherState"
   /** It belongs to a cluster that was founded separately. */
   | "otherCluster"
-  /** It is empty too, but would found a cluster with other members or on other terms. */
+  /** It is empty too, but would found a cluster with other members or other founding settings. */
   | "otherFounders"
   /** It lists all members at other addresses, so it probably belongs to another cluster with the same names. */
   | "otherAddresses"
@@ -240,7 +244,7 @@ export type Objection =
   /** It has a new disk, and runs at an address from which its member has moved away. */
   | "formerAddress";
 
-export interface PeerStanding {
+export interface PeerStatus {
   readonly name: NodeId;
   /** The address that the peer or another member has reported, or "". The host's own knowledge takes precedence. */
   readonly address: string;
@@ -255,22 +259,25 @@ export interface PeerStanding {
   readonly run: string;
   /** Whether that run accepts this node's messages too, so that the host may send it some. */
   readonly isOpen: boolean;
-  readonly objection: Objection | undefined;
+  readonly mismatch: Mismatch | undefined;
 }
 
-/** Why a node cannot go on with its disk. */
-export type Verdict =
-  | Ban
+/**
+ * Why a node cannot go on with its disk. A {@link Quarantine} is stored and lasts for good. The other reasons are worked
+ * out again after a restart.
+ */
+export type StopReason =
+  | Quarantine
   /** The cluster has removed this member. */
   | { readonly type: "removed" }
   /** The disk is empty, the member has had another one, and it may not rejoin. */
   | { readonly type: "lostDisk" }
   /** The cluster has gone on without this disk, and awaits the member's next one. Only now may the data be set aside. */
-  | { readonly type: "replaced" }
-  /** `peer` has a disk of the older cluster `cluster`, although this one has had another disk of that member. */
-  | { readonly type: "contested"; readonly peer: NodeId; readonly cluster: string }
-  /** `peer` belongs to a cluster that has replaced this one. Unlike with `retired`, the node must not stay up and wait. */
-  | { readonly type: "recovered"; readonly peer: NodeId }
+  | { readonly type: "diskReplaced" }
+  /** `peer` has a disk of the older cluster `clusterId`, but this cluster has had another disk of that member. So only the operator knows which of the two is left over (admission-A8). */
+  | { readonly type: "maybeSecondCluster"; readonly peer: NodeId; readonly clusterId: string }
+  /** The same as `clusterReplaced`, but the node must exit instead of waiting: it was serving until now, or the new cluster has no place for it. */
+  | { readonly type: "clusterReplacedMustExit"; readonly peer: NodeId }
   /** The cluster resumes from this disk, which has got a new id for that. The node must start again. */
   | { readonly type: "resumes" }
   /** The cluster has several members, but with these settings an empty disk would found it again alone. */
@@ -298,10 +305,10 @@ export interface AdmittedGroup {
   readonly isResumed: boolean;
 }
 
-/** The process's only output, which it repeats whenever something in it changes. The host makes it true. */
-export interface Standing {
-  /** The charter of this disk's cluster, or undefined while it belongs to none. */
-  readonly charter: Charter | undefined;
+/** The process's only output, which it repeats whenever something in it changes. The host acts on it. */
+export interface AdmissionStatus {
+  /** The identity of this disk's cluster, or undefined while it belongs to none. */
+  readonly cluster: ClusterIdentity | undefined;
   readonly diskId: NodeId;
   /** Whether the member has never had another disk. It is undefined until that is known. */
   readonly isFirstDisk: boolean | undefined;
@@ -309,22 +316,22 @@ export interface Standing {
   /** The groups that may run, under `diskId`. */
   readonly groups: readonly AdmittedGroup[];
   /** The nodes that the transport should reach. */
-  readonly peers: readonly PeerStanding[];
+  readonly peers: readonly PeerStatus[];
   /** The members whose disks this node has seen. */
   readonly met: readonly NodeId[];
   /** In the groups that this node leads, the ids to put in place of their members' present ones. */
   readonly replacements: readonly { readonly group: number; readonly diskId: NodeId }[];
   /** If every voter is present but too many were rolled back, the member from whose disk the cluster can resume. */
-  readonly heir: NodeId | undefined;
+  readonly resumeSource: NodeId | undefined;
   readonly wait: Wait | undefined;
-  readonly verdict: Verdict | undefined;
+  readonly stopReason: StopReason | undefined;
 }
 
 export type AdmissionVocabulary = VocabularyOf<{
   Message: AdmissionMessage;
   Timer: "tick" | "retry" | "grace" | "save";
-  Record: Page;
+  Record: PersistentState;
   Request: AdmissionRequest;
   Response: undefined;
-  Output: Standing;
+  Output: AdmissionStatus;
 }>;

@@ -9,10 +9,19 @@ import { MalformedInput } from "@quorate/kernel";
 
 import type { Configuration } from "../log/entry.ts";
 import { examine, flag, plain, tagged } from "../wire-values.test.ts";
-import { FOUNDERS, pageOf, reportOf, TestNode } from "./harness.fixture.ts";
-import { rollOf } from "./resumption.ts";
-import type { AdmissionMessage, Charter, Founder, Origin, Page, Report, Roster } from "./vocabulary.ts";
-import { admissionMessageCodec, pageCodec } from "./wire.ts";
+import { FOUNDERS, stateOf, reportOf, TestNode } from "./harness.fixture.ts";
+import { identityOf } from "./founding.ts";
+import { resumePlanOf } from "./resumption.ts";
+import type {
+  AdmissionMessage,
+  ClusterIdentity,
+  Founder,
+  Origin,
+  PersistentState,
+  Report,
+  GroupMembership,
+} from "./vocabulary.ts";
+import { admissionMessageCodec, persistentStateCodec } from "./wire.ts";
 
 // The values come from small sets, so that they often match what the process knows, and get past its first checks.
 const few = <T>(each: fc.Arbitrary<T>) => fc.array(each, { maxLength: 3 });
@@ -30,23 +39,25 @@ const configuration = plain<Configuration>({
   removed: few(id),
   traits: few(plain({ node: id, address: text, priority: number })),
 });
-const origin = plain<Origin>({ state: text, replaces: few(text), terms: text });
+const origin = plain<Origin>({ state: text, replaces: few(text), settings: text });
 const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
-const state = plain({ directory: text, starts: number, start: text, startedMs: number, position: number });
+const progress = plain({ directory: text, starts: number, start: text, startedMs: number, position: number });
 const knowledge = {
   name,
-  seed: text,
-  disk: state,
+  clusterToken: text,
+  disk: progress,
   earlier: few(plain({ start: text, position: number })),
   view: founders,
-  charter: optional(
-    plain<Charter>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) }),
+  cluster: optional(
+    plain<ClusterIdentity>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) }),
   ),
   diskId: id,
   hasServed: flag,
   ledRunMs: number,
-  rosters: few(plain<Roster>({ group: number, initial: configuration, configuration, index: number, isCertain: flag })),
-  sightings: few(plain({ diskId: id, state })),
+  memberships: few(
+    plain<GroupMembership>({ group: number, initial: configuration, configuration, index: number, isAgreed: flag }),
+  ),
+  lastSeen: few(plain({ diskId: id, progress })),
 };
 const reported = {
   ...knowledge,
@@ -57,7 +68,7 @@ const reported = {
   echo: text,
   answers: text,
   accepts: text,
-  abstains: flag,
+  isQuarantined: flag,
   hasLeader: flag,
   founders: few(name),
   origin,
@@ -65,21 +76,25 @@ const reported = {
   vote: text,
   contacts: few(plain({ name, address: text })),
   address: text,
-  entrants: few(id),
+  proposedIds: few(id),
 };
 const message: fc.Arbitrary<AdmissionMessage> = fc.oneof(
   tagged("report", reported),
-  tagged("stranger", { name, echo: text, answers: text, replaces: few(text) }),
+  tagged("wrongNode", { name, echo: text, answers: text, replaces: few(text) }),
   tagged("position", { run: text, position: number }),
 );
-const ban = fc.oneof(
+const quarantine = fc.oneof(
   tagged("outdated", { peer: name }),
-  tagged("retired", { peer: name }),
-  tagged("superseded", { peer: name, cluster: text }),
+  tagged("clusterReplaced", { peer: name }),
+  tagged("secondCluster", { peer: name, clusterId: text }),
 );
 
 examine("messages of the admission process", admissionMessageCodec, message);
-examine("pages", pageCodec, plain<Page>({ ...knowledge, isEntered: flag, ban: optional(ban) }));
+examine(
+  "persistent states of admission",
+  persistentStateCodec,
+  plain<PersistentState>({ ...knowledge, isAdmitted: flag, quarantine: optional(quarantine) }),
+);
 
 /** A correct member's report, in which some fields are replaced. */
 const forged = fc
@@ -89,21 +104,21 @@ const forged = fc
   );
 
 test("a hostile peer's messages make the process throw nothing but MalformedInput, also after a restart", () => {
-  const page = fc.constantFrom(undefined, pageOf("n1"), pageOf("n1#000001aaaaaa", { isEntered: false }));
+  const state = fc.constantFrom(undefined, stateOf("n1"), stateOf("n1#000001aaaaaa", { isAdmitted: false }));
   const step = fc.oneof(
     { weight: 6, arbitrary: forged },
     fc.tuple(name, message),
     fc.constantFrom("self" as const, "none" as const, "wait" as const, "restart" as const),
   );
   const property = fc.property(
-    page,
+    state,
     flag,
     fc.array(step, { size: "max", maxLength: 12 }),
     (stored, isDamaged, steps) => {
       let node = new TestNode(stored, { isDamaged: isDamaged && stored !== undefined });
       for (const each of steps) {
         try {
-          if (each === "restart") node = new TestNode(node.page, { run: "later" });
+          if (each === "restart") node = new TestNode(node.state, { run: "later" });
           else if (each === "wait") node.tick(5);
           else if (typeof each === "string") node.setLeader(each);
           else if (Array.isArray(each)) node.receive(...each);
@@ -119,12 +134,20 @@ test("a hostile peer's messages make the process throw nothing but MalformedInpu
 
 test("a founder's round that cannot be raised is malformed", () => {
   const view = [{ name: "n1", round: Number.MAX_SAFE_INTEGER, directory: "another", sinceMs: 0 }];
-  const report = reportOf("n2", { charter: undefined, hasServed: false, view });
+  const report = reportOf("n2", { cluster: undefined, hasServed: false, view });
   assert.throws(() => new TestNode(undefined).hear(report), MalformedInput);
 });
 
-test("a reported group without voters has no heir", () => {
+test("a reported group without voters has no source", () => {
   const nobody = { voters: [], outgoing: [], learners: [], promotable: [], removed: [], traits: [] };
-  const rosters = [{ group: 1, initial: nobody, configuration: nobody, index: 40, isCertain: true }];
-  assert.equal(rollOf(pageOf("n1"), [1], [reportOf("n2", { abstains: true, rosters })]), undefined);
+  const memberships = [{ group: 1, initial: nobody, configuration: nobody, index: 40, isAgreed: true }];
+  assert.equal(resumePlanOf(stateOf("n1"), [1], [reportOf("n2", { isQuarantined: true, memberships })]), undefined);
+});
+
+test("founders compute the same cluster id as those of earlier releases", () => {
+  const disks = [{ name: "n1", round: 1, directory: "disk", sinceMs: 5 }];
+  assert.equal(
+    identityOf(["n1"], disks, { state: "backup", replaces: ["old"], settings: "urls" }).id,
+    "001643cc7426eaf8",
+  );
 });

@@ -3,42 +3,53 @@
 import { bool, type Codec, type Fields, list, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { configurationCodec } from "../log/entry.ts";
-import { diskStateCodec, lineageFields } from "./disk-state.ts";
-import type { AdmissionMessage, Ban, Charter, Founder, Knowledge, Origin, Page, Roster } from "./vocabulary.ts";
+import { diskProgressCodec, runHistoryFields } from "./disk-progress.ts";
+import type {
+  AdmissionMessage,
+  Quarantine,
+  ClusterIdentity,
+  Founder,
+  Knowledge,
+  Origin,
+  PersistentState,
+  GroupMembership,
+} from "./vocabulary.ts";
 
 const names = list(text);
 const founders = list(struct<Founder>({ name: text, round: uint, directory: text, sinceMs: uint }));
-const origin = struct<Origin>({ state: text, replaces: names, terms: text });
+const origin = struct<Origin>({ state: text, replaces: names, settings: text });
 
 const knowledgeFields: Fields<Knowledge> = {
   name: text,
-  seed: text,
-  ...lineageFields,
+  clusterToken: text,
+  ...runHistoryFields,
   view: founders,
-  charter: option(struct<Charter>({ id: text, founders: names, disks: founders, origin, resumedMs: option(uint) })),
+  cluster: option(
+    struct<ClusterIdentity>({ id: text, founders: names, disks: founders, origin, resumedMs: option(uint) }),
+  ),
   diskId: text,
   hasServed: bool,
   ledRunMs: uint,
-  rosters: list(
-    struct<Roster>({
+  memberships: list(
+    struct<GroupMembership>({
       group: uint,
       initial: configurationCodec,
       configuration: configurationCodec,
       index: uint,
-      isCertain: bool,
+      isAgreed: bool,
     }),
   ),
-  sightings: list(struct({ diskId: text, state: diskStateCodec })),
+  lastSeen: list(struct({ diskId: text, progress: diskProgressCodec })),
 };
 
-export const pageCodec: Codec<Page> = struct<Page>({
+export const persistentStateCodec: Codec<PersistentState> = struct<PersistentState>({
   ...knowledgeFields,
-  isEntered: bool,
-  ban: option(
-    union<Ban>({
+  isAdmitted: bool,
+  quarantine: option(
+    union<Quarantine>({
       outdated: [1, { peer: text }],
-      superseded: [2, { peer: text, cluster: text }],
-      retired: [3, { peer: text }],
+      secondCluster: [2, { peer: text, clusterId: text }],
+      clusterReplaced: [3, { peer: text }],
     }),
   ),
 });
@@ -55,7 +66,7 @@ export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMes
       echo: text,
       answers: text,
       accepts: text,
-      abstains: bool,
+      isQuarantined: bool,
       hasLeader: bool,
       founders: names,
       origin,
@@ -63,9 +74,9 @@ export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMes
       vote: text,
       address: text,
       contacts: list(struct({ name: text, address: text })),
-      entrants: names,
+      proposedIds: names,
     },
   ],
-  stranger: [2, { name: text, echo: text, answers: text, replaces: names }],
+  wrongNode: [2, { name: text, echo: text, answers: text, replaces: names }],
   position: [3, { run: text, position: uint }],
 });

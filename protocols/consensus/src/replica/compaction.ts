@@ -74,7 +74,7 @@ export class Compaction {
     const isPossible = this.opened === undefined && canOpen && !isReceiving;
     if (this.isTimeFor(execution, isPossible)) {
       this.requests = [...this.requests, ...checkpoints.begin(execution.machine)];
-      // A joining node has nothing to checkpoint. It knows no members yet, and gets its first state from the others.
+      // A joining node has nothing to checkpoint. It knows no members yet, and gets its initial state from the others.
       if (execution.applied === 0 && log.configuration.voters.length === 0) this.answer(ctx, 0);
       else this.opened = { index: execution.applied, source: execution.snapshot("stored") };
     }

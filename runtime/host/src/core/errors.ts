@@ -58,7 +58,7 @@ export const REJOIN =
 export const RESUMED =
   "Writes between that disk's snapshot and the restore are lost, and revisions and fencing tokens may repeat: restart the clients";
 
-/** Says why a disk abstains whose log has diverged from its leader's, and what that means. */
+/** Explains the quarantine of a disk whose log has diverged from its leader's. */
 export const DIVERGED =
   "it has committed entries that the leader lacks, as happens when the other members were restored from earlier snapshots. Those writes are lost to the cluster, and revisions and fencing tokens may repeat: restart the clients";
 

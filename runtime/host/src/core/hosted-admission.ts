@@ -1,7 +1,7 @@
 /**
  * Runs the admission process, which decides who may found, vote and rejoin (`protocols/consensus/src/admission`). Both
  * hosts use this class. It tells the process about the node's groups, carries out the replacements of disks that the
- * process asks for, and puts its findings into words.
+ * process asks for, and puts its status into words for the operator.
  */
 
 import {
@@ -14,11 +14,11 @@ import {
   type GroupView,
   isVacancy,
   nameOf,
-  type Objection,
-  pageCodec,
+  type Mismatch,
+  persistentStateCodec,
   replacementIn,
-  type Standing,
-  type Verdict,
+  type AdmissionStatus,
+  type StopReason,
   type Wait,
 } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
@@ -34,11 +34,11 @@ import { HostedProcess } from "./hosted-process.ts";
 /** The id that marks the admission process's messages and records. Other processes have higher ids. */
 export const ADMISSION = 0;
 /**
- * The disk id under which a node starts its groups if its disk is retired (admission-A10). The groups then replay their logs,
+ * The disk id under which a node starts its groups if another cluster has replaced its own (admission-A10). The groups then replay their logs,
  * so that the node's status and backups show all of its data to an operator who must undo a recovery. No configuration lists
  * this id, so even a former sole voter cannot elect itself, and the admission process lets no peer's message through.
  */
-export const NON_MEMBER = "#retired";
+export const NON_MEMBER = "#non-member";
 /** How often the process is told about changes in the groups, and how far the log is durable. */
 const POLL_MS = 100;
 /** A node that has waited this long for the same thing says so in its log. */
@@ -56,13 +56,13 @@ export interface AdmissionOptions extends Pick<
   readonly position: () => number;
   readonly logger: Log;
   readonly warnings: PeerWarnings;
-  /** Called whenever {@link HostedAdmission.standing} has changed. */
-  readonly onStanding: (standing: Standing) => void;
+  /** Called whenever {@link HostedAdmission.status} has changed. */
+  readonly onStatus: (status: AdmissionStatus) => void;
 }
 
 export class HostedAdmission {
   /** The process's latest output. It is undefined until its first record is durable. */
-  standing: Standing | undefined;
+  status: AdmissionStatus | undefined;
   readonly hosted: HostedProcess<AdmissionVocabulary>;
   private readonly options: AdmissionOptions;
   /** The groups in which this node, as the leader, is in the middle of replacing a disk. */
@@ -82,8 +82,8 @@ export class HostedAdmission {
       name: "admission",
       process: new Admission({ ...options.config, wallMs: Date.now() }),
       messages: admissionMessageCodec,
-      records: pageCodec,
-      onOutput: (standing) => this.onStanding(standing),
+      records: persistentStateCodec,
+      onOutput: (status) => this.onStatus(status),
       onNote: () => {},
       onError: options.onFatal,
       stopped: undefined,
@@ -119,15 +119,15 @@ export class HostedAdmission {
   /** Tells the process what has changed. Call this when the members have, so that it need not wait for the timer. */
   poll(): void {
     const { groups, contacts, position, logger } = this.options;
-    const views = groups().map((group) => viewOf(group, this.standing?.verdict !== undefined));
+    const views = groups().map((group) => viewOf(group, this.status?.stopReason !== undefined));
     const host = { type: "host", groups: views, contacts: contacts() } as const;
     const described = JSON.stringify(host, (key, value: unknown) => (key === "configuration" ? undefined : value));
     if (described !== this.described) this.tell(host);
     this.described = described;
     if (position() !== this.position) this.tell({ type: "position", position: (this.position = position()) });
-    for (const { group, diskId } of this.standing?.replacements ?? []) this.replace(group, diskId);
+    for (const { group, diskId } of this.status?.replacements ?? []) this.replace(group, diskId);
     if (performance.now() - this.waiting.sinceMs < PATIENCE_MS) return;
-    logger.warn({ waiting: this.standing?.wait?.type }, this.waiting.reason);
+    logger.warn({ waiting: this.status?.wait?.type }, this.waiting.reason);
     this.waiting.sinceMs = Infinity;
   }
 
@@ -135,65 +135,67 @@ export class HostedAdmission {
    * Returns the reason why a group may not run on this node, or "" if it may.
    * @param hasLostPage - Whether the disk has a log, but no longer knows its id.
    */
-  faultOf(group: number, hasLostPage: boolean = false): string {
-    const { standing, options } = this;
-    const abstains = (cause: string): string =>
+  faultOf(group: number, hasLostId: boolean = false): string {
+    const { status, options } = this;
+    const quarantineText = (cause: string): string =>
       `the disk of ${options.self} takes no part, because ${cause}. It keeps its data until a majority goes on without it`;
-    if (hasLostPage) return abstains("the files that say which disk it is are damaged");
-    if (standing === undefined || standing.groups.some((each) => each.group === group)) return "";
-    if (standing.wait !== undefined) return waitText(standing.wait, options);
-    if (standing.verdict?.type === "retired") return retiredText(standing.verdict.peer, options.self);
-    return abstains(
-      standing.verdict?.type === "outdated" ? outdatedText(standing.verdict.peer, options.self) : "its log is damaged",
+    if (hasLostId) return quarantineText("the files that say which disk it is are damaged");
+    if (status === undefined || status.groups.some((each) => each.group === group)) return "";
+    if (status.wait !== undefined) return waitText(status.wait, options);
+    if (status.stopReason?.type === "clusterReplaced") return clusterReplacedText(status.stopReason.peer, options.self);
+    return quarantineText(
+      status.stopReason?.type === "outdated"
+        ? outdatedText(status.stopReason.peer, options.self)
+        : "its log is damaged",
     );
   }
 
   /** Returns the reason why this node exchanges no messages with the node at a peer's address, if it knows one. */
-  objectionTo(peer: NodeId): string | undefined {
-    const { objection } = this.standing?.peers.find(({ name }) => name === peer) ?? {};
-    return objection && objectionText(objection, peer);
+  mismatchWith(peer: NodeId): string | undefined {
+    const { mismatch } = this.status?.peers.find(({ name }) => name === peer) ?? {};
+    return mismatch && mismatchText(mismatch, peer);
   }
 
-  private onStanding(standing: Standing): void {
+  private onStatus(status: AdmissionStatus): void {
     const { options } = this;
-    const before = this.standing;
-    this.standing = standing;
-    const reason = standing.wait === undefined ? "" : waitText(standing.wait, options);
+    const before = this.status;
+    this.status = status;
+    const reason = status.wait === undefined ? "" : waitText(status.wait, options);
     if (reason !== this.waiting.reason)
       this.waiting = { reason, sinceMs: reason === "" ? Infinity : performance.now() };
-    const { charter, heir } = standing;
-    if (before !== undefined && before.charter === undefined && charter !== undefined) {
-      const verb = standing.diskId === options.self ? "has founded" : "joins";
-      options.logger.info({ cluster: charter.id }, `${options.self} ${verb} the cluster ${charter.id}`);
-      if (standing.isFirstDisk === false && options.config.founders.includes(options.self)) {
+    const { cluster, resumeSource } = status;
+    if (before !== undefined && before.cluster === undefined && cluster !== undefined) {
+      const verb = status.diskId === options.self ? "has founded" : "joins";
+      options.logger.info({ cluster: cluster.id }, `${options.self} ${verb} the cluster ${cluster.id}`);
+      if (status.isFirstDisk === false && options.config.founders.includes(options.self)) {
         options.logger.warn(
           {},
           `${options.self} founds no cluster, because one with the same token lists it. That is right if it has lost its disk. ${OWN_TOKEN}`,
         );
       }
     }
-    if (heir !== undefined && heir !== before?.heir) {
-      const text = `most disks were rolled back. The cluster can resume from that of ${heir}. ${RESUMED}`;
-      options.logger.warn({ heir }, text);
+    if (resumeSource !== undefined && resumeSource !== before?.resumeSource) {
+      const text = `most disks were rolled back. The cluster can resume from that of ${resumeSource}. ${RESUMED}`;
+      options.logger.warn({ resumeSource }, text);
     }
-    if (standing.verdict?.type === "outdated" && before?.verdict?.type !== "outdated") {
+    if (status.stopReason?.type === "outdated" && before?.stopReason?.type !== "outdated") {
       options.logger.error(
         {},
-        `the disk of ${options.self} takes no part, because ${outdatedText(standing.verdict.peer, options.self)}`,
+        `the disk of ${options.self} takes no part, because ${outdatedText(status.stopReason.peer, options.self)}`,
       );
     }
-    if (standing.verdict?.type === "retired" && before?.verdict?.type !== "retired") {
-      const { peer } = standing.verdict;
-      // A running node gets this verdict only if the new cluster lists it, which is a normal step of `quorate resume`.
+    if (status.stopReason?.type === "clusterReplaced" && before?.stopReason?.type !== "clusterReplaced") {
+      const { peer } = status.stopReason;
+      // A running node gets this stop reason only if the new cluster lists it, which is a normal step of `quorate resume`.
       if (before !== undefined) options.logger.warn({}, awaitedText(peer, options.self));
-      else options.logger.error({}, retiredText(peer, options.self));
+      else options.logger.error({}, clusterReplacedText(peer, options.self));
     }
-    for (const { name, objection } of standing.peers) {
-      const earlier = before?.peers.find((peer) => peer.name === name)?.objection;
-      if (objection !== undefined && objection !== earlier) options.warnings.warn(name, this.objectionTo(name)!);
+    for (const { name, mismatch } of status.peers) {
+      const earlier = before?.peers.find((peer) => peer.name === name)?.mismatch;
+      if (mismatch !== undefined && mismatch !== earlier) options.warnings.warn(name, this.mismatchWith(name)!);
     }
-    options.onStanding(standing);
-    for (const { group, diskId } of standing.replacements) this.replace(group, diskId);
+    options.onStatus(status);
+    for (const { group, diskId } of status.replacements) this.replace(group, diskId);
   }
 
   /** Puts a disk in place of its member's present one. If that fails, the next poll tries again. */
@@ -203,7 +205,7 @@ export class HostedAdmission {
     if (group?.isLeader !== true || this.replacing.has(id) || replacementIn(group.disks, diskId).length === 0) return;
     this.replacing.add(id);
     const facts = { group: group.name, peer: nameOf(diskId) };
-    const outcome = isVacancy(diskId) ? "goes on without the disk of" : "has entered a new disk of";
+    const outcome = isVacancy(diskId) ? "goes on without the disk of" : "has admitted a new disk of";
     void group
       .replaceDisk(diskId)
       .then(
@@ -220,34 +222,38 @@ export function newRun(): string {
 }
 
 /**
- * Returns the error with which a node stops after a verdict.
- * @param startAnew - Tells the operator how to let the member rejoin with an empty disk, in the host's terms.
+ * Returns the error with which a node stops for a stop reason.
+ * @param howToRejoin - Tells the operator how to let the member rejoin with an empty disk, in the host's terms.
  */
-export function errorOf(verdict: Verdict, self: NodeId, startAnew: string): HostError {
-  const lost = (reason: string) => new HostError({ code: "lostData", reason: `${reason}. ${startAnew}` });
-  switch (verdict.type) {
+export function errorOf(stopReason: StopReason, self: NodeId, howToRejoin: string): HostError {
+  const lost = (reason: string) => new HostError({ code: "lostData", reason: `${reason}. ${howToRejoin}` });
+  switch (stopReason.type) {
     case "removed":
       return new HostError({ code: "removed", node: self });
     case "lostDisk":
       return lost(`the disk of ${self} is empty, but its cluster knows an earlier one, whose votes are lost`);
     case "outdated":
-      return lost(`the disk of ${self} can never take part again, because ${outdatedText(verdict.peer, self)}`);
-    case "replaced":
+      return lost(`the disk of ${self} can never take part again, because ${outdatedText(stopReason.peer, self)}`);
+    case "diskReplaced":
       return lost(`the disk of ${self} can never take part again, because ${outdatedText("", self)}`);
-    case "superseded": {
-      const finding = `${self} belongs to a second cluster: ${verdict.peer} belongs to the older cluster ${verdict.cluster}, which lists ${self} at this address`;
+    case "secondCluster": {
+      const finding = `${self} belongs to a second cluster: ${stopReason.peer} belongs to the older cluster ${stopReason.clusterId}, which lists ${self} at this address`;
       return new HostError({ code: "secondCluster", reason: finding });
     }
-    case "contested": {
-      const reason = `${self} may belong to a second cluster: ${verdict.peer} runs with a disk of the older cluster ${verdict.cluster}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was retired, stop ${verdict.peer} for good, and start ${self} again. ${OWN_TOKEN}`;
-      return new HostError({ code: "refused", peer: verdict.peer, reason });
+    case "maybeSecondCluster": {
+      const reason = `${self} may belong to a second cluster: ${stopReason.peer} runs with a disk of the older cluster ${stopReason.clusterId}. If that cluster is the right one, give ${self} its disk of that cluster again. If it was given up, stop ${stopReason.peer} for good, and start ${self} again. ${OWN_TOKEN}`;
+      return new HostError({ code: "refused", peer: stopReason.peer, reason });
     }
-    case "retired":
-    case "recovered":
-      return new HostError({ code: "refused", peer: verdict.peer, reason: retiredText(verdict.peer, self) });
+    case "clusterReplaced":
+    case "clusterReplacedMustExit":
+      return new HostError({
+        code: "refused",
+        peer: stopReason.peer,
+        reason: clusterReplacedText(stopReason.peer, self),
+      });
     case "foundsAlone":
     case "resumes":
-      return new HostError({ code: verdict.type, node: self });
+      return new HostError({ code: stopReason.type, node: self });
   }
 }
 
@@ -261,18 +267,18 @@ function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
   return { group: id, leader: isLeader ? "self" : other, committed, end, hasDiverged: log.hasDiverged };
 }
 
-function retiredText(witness: NodeId, self: NodeId): string {
-  return `${self} does not belong to the cluster of ${witness}, which has replaced the old one, so it never serves its data again. If the new cluster is the right one, let ${self} join it with an empty disk. If it was founded by mistake, keep this data, stop the new cluster, and recover from an old member as after a lost majority`;
+function clusterReplacedText(reporter: NodeId, self: NodeId): string {
+  return `${self} does not belong to the cluster of ${reporter}, which has replaced the old one, so it never serves its data again. If the new cluster is the right one, let ${self} join it with an empty disk. If it was founded by mistake, keep this data, stop the new cluster, and recover from an old member as after a lost majority`;
 }
 
-function awaitedText(witness: NodeId, self: NodeId): string {
-  return `the cluster of ${witness} has replaced the old one, and lists ${self}. ${self} stops serving, and keeps its data while it waits for that cluster's leader`;
+function awaitedText(reporter: NodeId, self: NodeId): string {
+  return `the cluster of ${reporter} has replaced the old one, and lists ${self}. ${self} stops serving, and keeps its data while it waits for that cluster's leader`;
 }
 
-function outdatedText(witness: NodeId, self: NodeId): string {
-  if (witness === self) return DIVERGED;
-  if (witness === "") return "the cluster has replaced it by another disk";
-  return `it was set back to an older copy, and has lost votes that ${witness} has seen`;
+function outdatedText(reporter: NodeId, self: NodeId): string {
+  if (reporter === self) return DIVERGED;
+  if (reporter === "") return "the cluster has replaced it by another disk";
+  return `it was set back to an older copy, and has lost votes that ${reporter} has seen`;
 }
 
 function waitText(wait: Wait, { self, config, groups }: AdmissionOptions): string {
@@ -291,17 +297,17 @@ function waitText(wait: Wait, { self, config, groups }: AdmissionOptions): strin
     case "addition":
       return `${self} belongs to no cluster yet, and waits until one adds it as a member`;
     case "groups":
-      return `the disk of ${self} is not a member of ${namesOf(wait.groups)} yet. A new disk needs a majority of the members to enter it, and a new service needs all voters`;
+      return `the disk of ${self} is not a member of ${namesOf(wait.groups)} yet. A new disk needs a majority of the members to admit it, and a new service needs all voters`;
     case "lostGroups":
       return `${namesOf(wait.groups)} cannot run, because most of the disks with that data have been replaced or removed while it was switched off. Switch it off again. To use it, run quorate recover on a member that still has its data, or restore a backup into a new cluster`;
   }
 }
 
-function objectionText(objection: Objection, peer: NodeId): string {
-  switch (objection) {
+function mismatchText(mismatch: Mismatch, peer: NodeId): string {
+  switch (mismatch) {
     case "otherName":
       return `another node answers at the address of ${peer}: check the addresses`;
-    case "otherSeed":
+    case "otherToken":
       return `${peer} belongs to a cluster with another name or token. That is harmless if its machine was reused. If the two belong together, find the node with the wrong token, give it the same one, and start it on a new data directory`;
     case "otherState":
       return `${peer} was restored from another backup, or only one of the two was restored: restore the same backup on every founder, with the same settings. A member that joins a running cluster needs no backup`;

@@ -4,12 +4,12 @@
  */
 
 import { withDetached } from "@quorate/calls";
-import type { Charter } from "@quorate/consensus/admission";
+import type { ClusterIdentity } from "@quorate/consensus/admission";
 import { checkOptionNames, type Vocabulary } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import type { Driver } from "../core/driver.ts";
-import type { LoadFirstState } from "../core/group/founding-group.ts";
+import type { LoadInitialState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import type { GroupOptions } from "../core/group/hosted-group.ts";
 import type { ProcessOptions } from "../core/hosted-process.ts";
@@ -21,9 +21,9 @@ import { PortableNode } from "./portable-node.ts";
 /** What `Node` and `PortableNode` have in common. Groups and processes are added before the start. */
 export interface Host {
   /** What the cluster's founders have agreed on, or undefined while this node belongs to no cluster. */
-  readonly charter: Charter | undefined;
+  readonly clusterIdentity: ClusterIdentity | undefined;
   admissionFaultOf(group: number): string;
-  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result>;
+  replicate<Result>(options: GroupOptions<Result>, loadInitialState?: LoadInitialState): Group<Result>;
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V>;
   start(): Promise<unknown>;
   stop(options?: { graceMs?: number }): Promise<void>;

@@ -7,7 +7,7 @@ export { DISK_HANGS, type Driver } from "../core/driver.ts";
 export { checkMajority } from "../core/group/majority-check.ts";
 export { transferLeadership } from "../core/group/transfer.ts";
 export { HostError, type HostErrorData } from "../core/errors.ts";
-export type { FirstState } from "../core/group/founding-group.ts";
+export type { InitialState } from "../core/group/founding-group.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";
 export type { GroupOptions } from "../core/group/hosted-group.ts";
 export { publicError } from "../core/public-error.ts";

@@ -25,13 +25,13 @@ const MIN_SECRET_LENGTH = 16;
 const CHANNEL = 1;
 
 export async function createNode(settings: Settings): Promise<Node> {
-  const { name, cluster: seed, dataDir = "", onFatal } = settings;
-  await refuseSeed(dataDir, portableSeed(settings), "with a `transport`");
+  const { name, cluster: clusterToken, dataDir = "", onFatal } = settings;
+  await refuseToken(dataDir, portableToken(settings), "with a `transport`");
   const logger = forwardingLogger(settings.logger);
   return new Node({
     ...tcpOptions(settings),
     name,
-    seed,
+    clusterToken,
     dataDir,
     ...(settings.mayFound === false && { founders: [], foundsAlone: settings.members.size === 1 }),
     // Always allow a rejoin, because instances of an application come and go, often without their disks.
@@ -50,7 +50,7 @@ export function tcpTransport(settings: Settings): Transport {
   return {
     async open({ name, receive }) {
       links = new TcpLinks({
-        identity: { node: name, seed: portableSeed(settings), run: "" },
+        identity: { node: name, clusterToken: portableToken(settings), run: "" },
         // `Sessions`, the layer above, checks the sender of each frame, so every connection is open at once.
         gateOf: () => ({ run: "", isOpen: true }),
         settings: () => [],
@@ -79,8 +79,8 @@ export function tcpTransport(settings: Settings): Transport {
 /** The node's write-ahead log, in a data directory that is locked while it is open. */
 export function diskLog(settings: Settings): OpenLog {
   return async ({ onRecord, onDurable, onFailure }) => {
-    const owner = { seed: portableSeed(settings), nodeId: settings.name };
-    await refuseSeed(settings.dataDir ?? "", settings.cluster, "without a `transport`");
+    const owner = { clusterToken: portableToken(settings), nodeId: settings.name };
+    await refuseToken(settings.dataDir ?? "", settings.cluster, "without a `transport`");
     const directory = await DataDirectory.open({ path: settings.dataDir ?? "", ...owner });
     const wal = await directory.openWal({ onDurable, onFailure }, onRecord).catch(async (error: unknown) => {
       await directory.close();
@@ -104,20 +104,20 @@ export function diskLog(settings: Settings): OpenLog {
   };
 }
 
-/** @throws HostError if the directory has the seed that the other kind of node would give it. */
-async function refuseSeed(dataDir: string, seed: string, how: string): Promise<void> {
+/** @throws HostError if the directory has the cluster token that the other kind of node would give it. */
+async function refuseToken(dataDir: string, clusterToken: string, how: string): Promise<void> {
   // Opening the directory reports any other problem.
   const identity = await DataDirectory.identityOf(dataDir).catch(() => undefined);
-  if (identity?.seed !== seed) return;
+  if (identity?.clusterToken !== clusterToken) return;
   const reason = `${dataDir} was created ${how}, and a cluster cannot change between TCP and a transport of your own. Open it as before, or restore a backup into a new cluster`;
   throw new HostError({ code: "unusableData", reason });
 }
 
 /**
- * Returns a portable node's seed. It differs from that of a `Node` with the same `cluster`, because the two kinds
+ * Returns a portable node's cluster token. It differs from that of a `Node` with the same `cluster`, because the two kinds
  * cannot share connections or files.
  */
-function portableSeed({ cluster }: Settings): string {
+function portableToken({ cluster }: Settings): string {
   return `portable ${cluster}`;
 }
 

@@ -39,7 +39,7 @@ class Network {
   }
 }
 
-test("a node that knocks without a usable address stops no member", async (t) => {
+test("an unknown node that reports no usable address stops no member", async (t) => {
   const network = new Network();
   const members = { a: "at-a", b: "at-b" };
   const [a] = await Promise.all([network.start(t, "a", members), network.start(t, "b", members)]);

@@ -9,11 +9,11 @@
 import { members, traitsOf } from "@quorate/consensus";
 import {
   NO_ORIGIN,
-  type Charter,
+  type ClusterIdentity,
   type Contact,
   type Origin,
-  pageCodec,
-  type Standing,
+  persistentStateCodec,
+  type AdmissionStatus,
 } from "@quorate/consensus/admission";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
@@ -22,7 +22,7 @@ import { soon, Turn } from "@quorate/net/turn";
 
 import type { Driver, SharedLog } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
-import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
+import { FoundingGroup, type LoadInitialState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
@@ -79,7 +79,7 @@ export class PortableNode {
    * The admission process's latest record. It is in the same log as the votes, so if they are lost or rolled back, it is
    * too, and the other members notice.
    */
-  private page: Uint8Array | undefined;
+  private admissionRecord: Uint8Array | undefined;
   private pageRecords = 0;
   /** The addresses that the transport was last given, as JSON. */
   private addresses = "";
@@ -87,7 +87,7 @@ export class PortableNode {
   private readonly deferred = new Map<number, Hosted>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
-  private isRetired = false;
+  private isClusterReplaced = false;
   /**
    * Log position of the last record that a protocol process has appended. `durable`, below, is the position of the last
    * such record that has reached the disk.
@@ -109,7 +109,7 @@ export class PortableNode {
     append: (...record) => (this.appended = this.log!.append(...record)),
     flush: () => this.log!.flush(),
     checkpoint: (group, records) => {
-      this.checkpointPage();
+      this.checkpointAdmission();
       this.log!.checkpoint(group, records);
     },
   };
@@ -129,12 +129,12 @@ export class PortableNode {
   }
 
   /** What the admission process has last decided. It is undefined before the start. */
-  private get standing(): Standing | undefined {
-    return this.admission?.standing;
+  private get admissionStatus(): AdmissionStatus | undefined {
+    return this.admission?.status;
   }
 
-  get charter(): Charter | undefined {
-    return this.standing?.charter;
+  get clusterIdentity(): ClusterIdentity | undefined {
+    return this.admissionStatus?.cluster;
   }
 
   /** Returns the reason why the admission process does not let a group run on this node, or "" if it does. */
@@ -144,10 +144,10 @@ export class PortableNode {
 
   /**
    * Hosts a replicated state machine. Call it before {@link start}.
-   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
    * @throws HostError if the id is in use.
    */
-  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
+  replicate<Result>(options: GroupOptions<Result>, loadInitialState?: LoadInitialState): Group<Result> {
     const { group, hosted } = hostGroup(options, {
       self: this.name,
       log: this.sharedLog,
@@ -162,10 +162,10 @@ export class PortableNode {
       onFatal: (error) => this.fail(error),
     });
     const founding =
-      loadFirstState &&
-      new FoundingGroup(options.id, hosted, loadFirstState, {
+      loadInitialState &&
+      new FoundingGroup(options.id, hosted, loadInitialState, {
         log: this.sharedLog,
-        charter: () => this.charter,
+        clusterIdentity: () => this.clusterIdentity,
         onFatal: (error) => this.fail(error),
       });
     this.founding ??= founding;
@@ -243,14 +243,14 @@ export class PortableNode {
     await this.until(() => this.startAdmission(log, origin));
     for (const [id, each] of this.hosted) if (!this.groups.some((group) => group.id === id)) each.start();
     let timer: NodeJS.Timeout | undefined;
-    const delayMs = this.standing!.peers.length > 0 ? ANSWER_MS : 0;
+    const delayMs = this.admissionStatus!.peers.length > 0 ? ANSWER_MS : 0;
     await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() => clearTimeout(timer));
     this.wake = undefined;
   }
 
   private startAdmission(log: MemberLog, origin: Origin): void {
     const { name: self, run, turn, warnings } = this;
-    const { members: configured, cluster: seed, isPersistent, mayFound = true, logger } = this.options;
+    const { members: configured, cluster: clusterToken, isPersistent, mayFound = true, logger } = this.options;
     const founders = isPersistent ? [...configured.keys()].toSorted() : [];
     this.durable = this.appended = log.durablePosition;
     for (const [id, each] of this.hosted) if (this.deferred.has(id)) each.defer();
@@ -258,7 +258,7 @@ export class PortableNode {
       self,
       config: {
         run,
-        seed,
+        clusterToken,
         contacts: contactsOf(configured),
         address: configured.get(self),
         founders: mayFound ? founders : [],
@@ -272,7 +272,7 @@ export class PortableNode {
         isDamaged: false,
         position: log.durablePosition,
       },
-      log: { append: (_id, record) => this.appendPage(record), flush: () => log.flush(), checkpoint: () => {} },
+      log: { append: (_id, record) => this.appendAdmission(record), flush: () => log.flush(), checkpoint: () => {} },
       transport: this.sessions,
       turn,
       groups: () => this.groups,
@@ -280,10 +280,10 @@ export class PortableNode {
       position: () => this.durable,
       logger,
       warnings,
-      onStanding: (standing) => this.onStanding(standing),
+      onStatus: (admissionStatus) => this.onStatus(admissionStatus),
       onFatal: (error) => this.fail(error),
     });
-    if (this.page !== undefined) this.admission.hosted.recover(this.page);
+    if (this.admissionRecord !== undefined) this.admission.hosted.recover(this.admissionRecord);
     this.admission.start();
   }
 
@@ -302,14 +302,14 @@ export class PortableNode {
   }
 
   /** Makes the admission process's decisions true. */
-  private onStanding({ verdict, peers, groups, diskId }: Standing): void {
-    if (verdict?.type === "retired") this.retire();
-    else if (verdict !== undefined) {
+  private onStatus({ stopReason, peers, groups, diskId }: AdmissionStatus): void {
+    if (stopReason?.type === "clusterReplaced") this.stopForSuccessor();
+    else if (stopReason !== undefined) {
       const startAnew =
         this.groups.length > 0
           ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
           : `Start ${this.name} with its latest storage, or start a new cluster`;
-      return this.fail(errorOf(verdict, this.name, startAnew));
+      return this.fail(errorOf(stopReason, this.name, startAnew));
     }
     const isFirst = this.addresses === "";
     this.connect();
@@ -325,40 +325,40 @@ export class PortableNode {
    * Stops the processes that take part in the cluster. The node stays open, and groups that have not started yet replay
    * their logs, so that the application can take a survivor's backup after a restart.
    */
-  private retire(): void {
-    if (this.isRetired) return;
-    this.isRetired = true;
+  private stopForSuccessor(): void {
+    if (this.isClusterReplaced) return;
+    this.isClusterReplaced = true;
     for (const [id, each] of this.hosted) {
       if (this.deferred.delete(id)) each.start(NON_MEMBER);
       else each.stop();
     }
   }
 
-  private appendPage(record: Uint8Array): number {
-    this.page = new Uint8Array(record);
-    const position = this.log!.append(ADMISSION, this.page);
-    if (++this.pageRecords >= CHECKPOINT_RECORDS) this.checkpointPage();
+  private appendAdmission(record: Uint8Array): number {
+    this.admissionRecord = new Uint8Array(record);
+    const position = this.log!.append(ADMISSION, this.admissionRecord);
+    if (++this.pageRecords >= CHECKPOINT_RECORDS) this.checkpointAdmission();
     return position;
   }
 
   /** Replaces the admission process's earlier records with its last one, so that the old part of the log can be deleted. */
-  private checkpointPage(): void {
+  private checkpointAdmission(): void {
     this.pageRecords = 0;
-    if (this.page !== undefined) this.log!.checkpoint(ADMISSION, [this.page]);
+    if (this.admissionRecord !== undefined) this.log!.checkpoint(ADMISSION, [this.admissionRecord]);
   }
 
   /** @throws HostError if the storage belongs to another member. */
-  private recoverPage(record: Uint8Array): void {
+  private recoverAdmission(record: Uint8Array): void {
     const { name, cluster } = this.options;
-    const page = decodeRecord(pageCodec, record, name);
-    this.page = new Uint8Array(record);
-    if (page.name === name && page.seed === cluster) return;
-    const reason = `this storage belongs to ${page.name} of the cluster ${page.seed}, not to ${name} of ${cluster}. Give each member a storage of its own, and keep \`cluster\` as it was at the first start`;
+    const state = decodeRecord(persistentStateCodec, record, name);
+    this.admissionRecord = new Uint8Array(record);
+    if (state.name === name && state.clusterToken === cluster) return;
+    const reason = `this storage belongs to ${state.name} of the cluster ${state.clusterToken}, not to ${name} of ${cluster}. Give each member a storage of its own, and keep \`cluster\` as it was at the first start`;
     throw new HostError({ code: "unusableData", reason });
   }
 
   private recover(id: number, record: Uint8Array): void {
-    if (id === ADMISSION) return this.recoverPage(record);
+    if (id === ADMISSION) return this.recoverAdmission(record);
     const hosted = this.hosted.get(id);
     if (hosted !== undefined) return hosted.recover(record);
     const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
@@ -411,7 +411,7 @@ export class PortableNode {
       this.groups.flatMap(({ log: { configuration } }) =>
         members(configuration).map((member) => {
           const { address: logged } = traitsOf(configuration, member);
-          const { address: given = "" } = this.standing?.peers.find(({ name }) => name === member) ?? {};
+          const { address: given = "" } = this.admissionStatus?.peers.find(({ name }) => name === member) ?? {};
           return [member, (given === logged && logged) || configured.get(member) || logged || given] as const;
         }),
       ),
@@ -420,10 +420,10 @@ export class PortableNode {
 
   /** Tells the transport whom the admission process wants to reach, and where. */
   private connect(): void {
-    if (this.state !== "running" || this.standing === undefined) return;
+    if (this.state !== "running" || this.admissionStatus === undefined) return;
     const { name: self, members: known, options } = this;
     const addresses = new Map([[self, options.members.get(self)!]]);
-    for (const { name, address } of this.standing.peers)
+    for (const { name, address } of this.admissionStatus.peers)
       addresses.set(name, known.get(name) || options.members.get(name) || address);
     if (JSON.stringify([...addresses]) === this.addresses) return;
     this.addresses = JSON.stringify([...addresses]);
@@ -435,7 +435,7 @@ export class PortableNode {
   }
 
   /**
-   * Passes on all addresses that the transport accepts. One that comes from the log, or from a node that knocks, costs
+   * Passes on all addresses that the transport accepts. One that comes from the log, or from an unknown node, costs
    * only the connection to that node, because no restart could correct it.
    * @throws The transport's error for an address in this member's own options.
    */
@@ -485,7 +485,7 @@ export class PortableNode {
   }
 
   private async close(graceMs: number): Promise<void> {
-    if (this.state === "running" && this.standing?.peers.length) {
+    if (this.state === "running" && this.admissionStatus?.peers.length) {
       const leading = this.groups.filter((group) => group.isLeader);
       // If no successor takes over in time, the others elect a leader.
       await Promise.allSettled(leading.map((group) => group.transfer(undefined, graceMs)));

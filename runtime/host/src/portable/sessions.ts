@@ -6,7 +6,7 @@
  * its votes, or a delayed one from before either one's restart, is recognized and dropped.
  */
 
-import type { PeerStanding } from "@quorate/consensus/admission";
+import type { PeerStatus } from "@quorate/consensus/admission";
 import { type Codec, demand, type NodeId, Reader, struct, text, uint, Writer } from "@quorate/kernel";
 
 import type { SharedTransport } from "../core/driver.ts";
@@ -61,7 +61,7 @@ export class Sessions implements SharedTransport {
   }
 
   /** Takes over the admission process's decisions, and sends the queued messages of the peers that it has let in. */
-  update(peers: readonly PeerStanding[]): void {
+  update(peers: readonly PeerStatus[]): void {
     const before = this.sessions;
     this.sessions = new Map(
       peers.map(({ name, run, isOpen }) => [name, { waiting: [], waitingBytes: 0, ...before.get(name), run, isOpen }]),

@@ -146,7 +146,7 @@ class RealNode {
   private transport(turn: Turn): Transport {
     const { addresses } = this.cluster;
     return new Transport({
-      identity: { node: this.id, seed: "conformance", run: "" },
+      identity: { node: this.id, clusterToken: "conformance", run: "" },
       listen: { host: "127.0.0.1", port: 0 },
       addressesOf: (peer) => [addresses.get(peer) ?? []].flat(),
       gateOf: () => ({ run: "", isOpen: true }),

@@ -14,7 +14,7 @@ import { DataDirectory } from "@quorate/storage";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { firstState, readSurvivor, writeMember } from "./founding.ts";
+import { initialState, readSurvivor, writeMember } from "./founding.ts";
 import type { Group } from "../core/group/group.ts";
 import { Node } from "./node.ts";
 import { groupRecordCodec } from "../core/group/records.ts";
@@ -50,7 +50,7 @@ async function start(
       members: addresses,
       listen: ANY_PORT,
       founders,
-      seed: token,
+      clusterToken: token,
       dataDir: path.join(directory, name),
       onFatal: (error) => assert.ifError(error),
     });
@@ -93,7 +93,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       for (let i = 0; i < 3; i++) await group.execute(command(i));
       const founders = ["n1", "n2"];
       for (const name of founders) {
-        const member = { name, dataDir: path.join(directory, name), founders, seed: TOKEN, origin: ORIGIN };
+        const member = { name, dataDir: path.join(directory, name), founders, clusterToken: TOKEN, origin: ORIGIN };
         await writeMember(member, [group.openState()]);
       }
       await stop(old.values());
@@ -148,7 +148,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       assert.equal(found.groups[0]!.engine, engine);
       assert.equal(machine.digest(), group.machine.digest());
       const alone = { name: "n9", dataDir: path.join(directory, "n9"), founders: ["n9"] };
-      await writeMember({ ...alone, seed: TOKEN, origin: ORIGIN }, found.groups);
+      await writeMember({ ...alone, clusterToken: TOKEN, origin: ORIGIN }, found.groups);
       await found.close();
       const cluster = { founders: ["n9"], token: TOKEN, engine };
       const fresh = await start(directory, ["n9"], cluster);
@@ -167,8 +167,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
 test("a survivor shows that it had discarded its state", async (t) => {
   const dataDir = temporaryDirectory(t);
   const kind = () => ({ name: "journal", machine: new Journal() });
-  const member = { name: "n1", dataDir, founders: ["n1"], seed: TOKEN, origin: ORIGIN };
-  await writeMember(member, [firstState(1, kind(), "raft")]);
+  const member = { name: "n1", dataDir, founders: ["n1"], clusterToken: TOKEN, origin: ORIGIN };
+  await writeMember(member, [initialState(1, kind(), "raft")]);
   const directory = await DataDirectory.openExisting({ path: dataDir });
   const wal = await directory.openWal({ onDurable: () => {}, onFailure: assert.ifError }, () => {});
   wal.append(1, encode(groupRecordCodec, { type: "discarded", reason: "it differs" }));

@@ -23,7 +23,7 @@ import {
   virtualLog,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
-import { type Charter, nameOf } from "@quorate/consensus/admission";
+import { type ClusterIdentity, nameOf } from "@quorate/consensus/admission";
 import { asError, encode, type NodeId } from "@quorate/kernel";
 import { DataDirectory } from "@quorate/storage";
 
@@ -31,8 +31,8 @@ import { HostError } from "../core/errors.ts";
 import { decodeRecord, groupRecordCodec } from "../core/group/records.ts";
 import { type GroupState, groupState } from "../core/group/group-state.ts";
 import { namedConfiguration } from "../core/disk-ids.ts";
-import { type DataOrigin, markFounder, writeOrigin } from "./members/disk-standing.ts";
-import { readPage } from "./members/page-file.ts";
+import { type DataOrigin, markFounder, writeOrigin } from "./members/marker-files.ts";
+import { readAdmissionState } from "./members/admission-file.ts";
 import { ValueDirectory } from "./values/value-directory.ts";
 
 export interface NewMember {
@@ -41,7 +41,7 @@ export interface NewMember {
   readonly dataDir: string;
   /** The founders of the new cluster, this node included. */
   readonly founders: readonly NodeId[];
-  readonly seed: string;
+  readonly clusterToken: string;
   /** Identifies the state, so that members with different ones refuse each other, and names the clusters that it replaces. */
   readonly origin: DataOrigin;
 }
@@ -57,10 +57,10 @@ const PENDING_BYTES = 32 << 20;
  * @throws StorageError
  */
 export async function writeMember(
-  { name, dataDir, founders, seed, origin }: NewMember,
+  { name, dataDir, founders, clusterToken, origin }: NewMember,
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
 ): Promise<void> {
-  const directory = await DataDirectory.open({ path: dataDir, seed, nodeId: name });
+  const directory = await DataDirectory.open({ path: dataDir, clusterToken, nodeId: name });
   const disk = new WaitingDisk();
   try {
     const wal = await directory.openWal(disk, () => {});
@@ -152,9 +152,9 @@ export interface SurvivingGroup extends GroupState {
 
 export interface Survivor {
   readonly name: NodeId;
-  readonly seed: string;
-  /** The charter of the node's cluster, if the directory knows it. */
-  readonly charter: Charter | undefined;
+  readonly clusterToken: string;
+  /** The identity of the node's cluster, if the directory knows it. */
+  readonly clusterIdentity: ClusterIdentity | undefined;
   readonly groups: readonly SurvivingGroup[];
   /** Ids of the processes that have data in the write-ahead log but are not among `groups`. */
   readonly others: readonly number[];
@@ -185,7 +185,7 @@ export interface GroupKind {
  * Turns a state machine with data into the initial state of a new consensus group. Used for data that was imported from
  * another system.
  */
-export function firstState(id: number, { name, machine }: GroupKind, engine: EngineName): GroupState {
+export function initialState(id: number, { name, machine }: GroupKind, engine: EngineName): GroupState {
   const log = virtualLog(engine, { voters: [] }, {});
   const replica = new Replica(log, machine, REPLICA_DEFAULTS);
   return groupState(id, name, replica, log.generation);
@@ -220,14 +220,14 @@ export async function readSurvivor(
     await close();
     throw error;
   }
-  const { nodeId: name, seed } = directory.identity;
-  const { charter, sightings = [] } = readPage(dataDir) ?? {};
+  const { nodeId: name, clusterToken } = directory.identity;
+  const { cluster: clusterIdentity, lastSeen = [] } = readAdmissionState(dataDir) ?? {};
   const listed = states.flatMap(({ configuration }) => members(configuration));
-  const known = new Set([...listed, ...sightings.map(({ diskId }) => nameOf(diskId))]);
+  const known = new Set([...listed, ...lastSeen.map(({ diskId }) => nameOf(diskId))]);
   return {
     name,
-    seed,
-    charter,
+    clusterToken,
+    clusterIdentity,
     groups: states,
     others: [...groups.keys()].filter((id) => groups.get(id) === undefined),
     members: [...known].filter((member) => member !== name).toSorted(),

@@ -40,14 +40,14 @@ export interface NodeOptions {
   /** Where to listen for peers, if not at this node's own address in `members`. */
   readonly listen?: Address | PeerPort;
   /**
-   * The operator's name or token for the cluster. Nodes with different seeds never form a cluster, and a data directory
-   * only opens with the seed that it was created with.
+   * The operator's name or token for the cluster. Nodes with different cluster tokens never form a cluster, and a data directory
+   * only opens with the cluster token that it was created with.
    */
-  readonly seed?: string;
+  readonly clusterToken?: string;
   /** Whether each member may reach the others through tunnels of its own, so that their lists of addresses differ. */
   readonly mayTunnel?: boolean;
-  /** What the founders must have in common besides their names and their data. The charter keeps it for later members. */
-  readonly terms?: string | undefined;
+  /** What the founders must have in common besides their names and their data. The cluster identity keeps it for later members. */
+  readonly foundingSettings?: string | undefined;
   /** Whether the cluster goes on by itself after most of its disks were rolled back. Default: it waits for an operator. */
   readonly resumesUnasked?: boolean;
   /**

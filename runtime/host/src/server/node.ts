@@ -3,22 +3,22 @@
  * connections, and hosts the replicated groups that share them. See docs/internals/tours/host.md for a tour.
  */
 
-import type { Charter, Origin, PeerStanding, Standing } from "@quorate/consensus/admission";
+import type { ClusterIdentity, Origin, PeerStatus, AdmissionStatus } from "@quorate/consensus/admission";
 import { messageOf, type NodeId, type Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { DataDirectory, placeLog, type Wal } from "@quorate/storage";
 
 import { newRun } from "../core/hosted-admission.ts";
-import { rejectionOf } from "./members/disk-standing.ts";
+import { rejectionOf } from "./members/marker-files.ts";
 import { NodeAdmission } from "./members/node-admission.ts";
 import { AnnouncedPorts, type Ports } from "./members/announced-ports.ts";
 import { ClusterClock } from "./cluster-clock.ts";
-import { checkDamage, damageOfLog, damageOfPage } from "./health/damage.ts";
+import { checkDamage, damageOfLog, damageOfAdmissionFiles } from "./health/damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
 import { droppedIn } from "./dropped-entries.ts";
-import { FoundingGroup, type LoadFirstState } from "../core/group/founding-group.ts";
+import { FoundingGroup, type LoadInitialState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
 import { HealthWatch } from "./health/health.ts";
@@ -64,14 +64,14 @@ export class Node {
   /** The random id of this start. */
   private readonly run = newRun();
   private readonly options: NodeOptions;
-  private readonly processes: ProcessTable = new ProcessTable(() => this.standing);
+  private readonly processes: ProcessTable = new ProcessTable(() => this.admissionStatus);
   private readonly quiet = new QuietGroups();
   private directory: DataDirectory | undefined;
   private wal: Wal | undefined;
   private transport: Transport | undefined;
   private readonly admission: NodeAdmission;
   /** What the admission process has decided about each peer, by name. Every incoming message is checked against it. */
-  private gates: ReadonlyMap<NodeId, PeerStanding> = new Map();
+  private gates: ReadonlyMap<NodeId, PeerStatus> = new Map();
   private readonly health: HealthWatch;
   private readonly quorumWatch = new QuorumWatch(this);
   /** The group that may begin with a state from the application, if there is one. */
@@ -126,7 +126,7 @@ export class Node {
       addresses: this.addresses,
       groups: () => this.groups,
       wal: () => this.wal,
-      onStanding: (standing) => this.onStanding(standing),
+      onStatus: (status) => this.onStatus(status),
       onFatal: (error) => this.fail(error),
     });
     this.clock = new ClusterClock(this.name);
@@ -145,27 +145,27 @@ export class Node {
 
   /** The id that the cluster drew when it was founded, or "" while this node belongs to no cluster. */
   get clusterId(): string {
-    return this.standing?.charter?.id ?? "";
+    return this.admissionStatus?.cluster?.id ?? "";
   }
 
   /** What the cluster's founders have agreed on. It is known from the beginning of the start, if the disk has a cluster. */
-  get charter(): Charter | undefined {
-    return this.standing?.charter ?? this.admission.storedCharter;
+  get clusterIdentity(): ClusterIdentity | undefined {
+    return this.admissionStatus?.cluster ?? this.admission.storedIdentity;
   }
 
   /** What the cluster has begun with, or else what this node would found one with. */
   get origin(): Origin {
-    return this.charter?.origin ?? this.admission.origin;
+    return this.clusterIdentity?.origin ?? this.admission.origin;
   }
 
   /** What the admission process has last decided. It is undefined before the start. */
-  get standing(): Standing | undefined {
-    return this.admission.process?.standing;
+  get admissionStatus(): AdmissionStatus | undefined {
+    return this.admission.process?.status;
   }
 
-  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
-  get abstains(): boolean {
-    return this.admission.abstains;
+  /** Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in the cluster. */
+  get isQuarantined(): boolean {
+    return this.admission.isQuarantined;
   }
 
   /** For each other member, whether this node can currently send to it. */
@@ -183,7 +183,7 @@ export class Node {
   /** For each member whose link is down, the reason. */
   get linkProblems(): ReadonlyMap<NodeId, string> {
     const problems = [...(this.transport?.problems ?? [])].filter(([peer]) => this.gates.get(peer)?.isMember === true);
-    return new Map(problems.map(([peer, problem]) => [peer, this.admission.process?.objectionTo(peer) ?? problem]));
+    return new Map(problems.map(([peer, problem]) => [peer, this.admission.process?.mismatchWith(peer) ?? problem]));
   }
 
   /** The settings that members exchange in the handshake, to detect mismatches. */
@@ -224,7 +224,7 @@ export class Node {
     return { name, dataDir: options.dataDir, stalledMs: health.stalledMs, admissionFault: admission.faultOf(id) };
   }
 
-  /** Lets the cluster go on from the disk of `Standing.heir`, if there is one. Acknowledged writes may be lost. */
+  /** Lets the cluster go on from the disk of `AdmissionStatus.resumeSource`, if there is one. Acknowledged writes may be lost. */
   resumeCluster(): void {
     this.admission.process?.tell({ type: "resume" });
   }
@@ -254,10 +254,10 @@ export class Node {
   /**
    * Hosts a replicated state machine, either before the start or while the node is running. A group that has data from
    * an earlier run must be added before the start, so that its data is recovered.
-   * @param loadFirstState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
    * @throws HostError if the id is in use, or was used before.
    */
-  replicate<Result>(options: GroupOptions<Result>, loadFirstState?: LoadFirstState): Group<Result> {
+  replicate<Result>(options: GroupOptions<Result>, loadInitialState?: LoadInitialState): Group<Result> {
     this.checkId(options.id);
     const { group, hosted } = hostGroup(options, {
       self: this.name,
@@ -274,10 +274,10 @@ export class Node {
       onFatal: (error) => this.onThrown(options.id, error),
     });
     const founding =
-      loadFirstState &&
-      new FoundingGroup(options.id, hosted, loadFirstState, {
+      loadInitialState &&
+      new FoundingGroup(options.id, hosted, loadInitialState, {
         log: this.log,
-        charter: () => this.charter,
+        clusterIdentity: () => this.clusterIdentity,
         onFatal: (error) => this.fail(error),
       });
     this.founding ??= founding;
@@ -331,7 +331,7 @@ export class Node {
     const canStart = this.processes.add(id, hosted, group);
     if (this.state !== "running") return;
     this.transport?.register(id, hosted);
-    if (!canStart || this.abstains) return;
+    if (!canStart || this.isQuarantined) return;
     this.onMembers();
     this.processes.start(id);
   }
@@ -382,9 +382,9 @@ export class Node {
   private async open(): Promise<Address> {
     const { name, options } = this;
     this.state = "starting";
-    const { dataDir: path, disk, seed = "" } = options;
+    const { dataDir: path, disk, clusterToken = "" } = options;
     await this.admission.prepare();
-    const directory = await DataDirectory.open({ path, seed, nodeId: name, ...(disk && { disk }) });
+    const directory = await DataDirectory.open({ path, clusterToken, nodeId: name, ...(disk && { disk }) });
     this.directory = directory;
     try {
       const reason = rejectionOf(path);
@@ -392,7 +392,7 @@ export class Node {
       for (const file of directory.mended) this.logger.warn(`${file} was damaged, and has been written again`);
       if (options.logDir !== undefined) placeLog(directory, options.logDir);
       await this.recoverLog(directory);
-      const origin = this.abstains ? undefined : await this.founding?.prepare();
+      const origin = this.isQuarantined ? undefined : await this.founding?.prepare();
       const address = await this.listen();
       // The links open only as the admission process says.
       if (!this.isStopped) await this.admission.start(this.transport!, [...this.processes.recordedGroups], origin);
@@ -401,7 +401,7 @@ export class Node {
       const error = this.admission.conclude();
       if (error !== undefined) throw error;
       this.state = "running";
-      if (!this.abstains) for (const id of this.processes.hosted.keys()) this.processes.start(id);
+      if (!this.isQuarantined) for (const id of this.processes.hosted.keys()) this.processes.start(id);
       else if (this.admission.mayReplay) this.processes.replayGroups();
       this.quorumWatch.start();
       void deleteOldData(this, path, () => this.isStopped);
@@ -433,12 +433,14 @@ export class Node {
         (group, record) => this.recover(group, record),
       );
     } catch (error) {
-      return this.admission.abstain(damageOfLog(error, dataDir));
+      return this.admission.quarantine(damageOfLog(error, dataDir));
     }
     await this.processes.recovered(this.wal, this.logger);
     this.metrics.observeLog(this.wal);
     checkDamage(this.wal, this.groups, this.logger);
-    this.admission.abstain(this.processes.recordedGroups.size > 0 ? damageOfPage(dataDir, this.groups) : undefined);
+    this.admission.quarantine(
+      this.processes.recordedGroups.size > 0 ? damageOfAdmissionFiles(dataDir, this.groups) : undefined,
+    );
   }
 
   /**
@@ -472,7 +474,7 @@ export class Node {
   private async listen(): Promise<Address> {
     const { name, run, options, turn, logger } = this;
     const transport = new Transport({
-      identity: { node: name, seed: options.seed ?? "", run },
+      identity: { node: name, clusterToken: options.clusterToken ?? "", run },
       settings: () => this.settings,
       listen: options.isIndependent === true ? { listeners: [] } : (options.listen ?? options.members.get(name)!),
       addressesOf: (peer) => this.addresses.of(peer),
@@ -508,7 +510,7 @@ export class Node {
   }
 
   /** Makes the admission process's decisions true. */
-  private onStanding({ peers }: Standing): void {
+  private onStatus({ peers }: AdmissionStatus): void {
     if (this.isStopped) return;
     this.gates = new Map(peers.map((peer) => [peer.name, peer]));
     this.transport?.update([...this.gates.keys()]);
@@ -516,14 +518,14 @@ export class Node {
     if (this.state !== "running") return;
     const error = this.admission.conclude();
     if (error !== undefined) return this.fail(error);
-    if (this.abstains) this.processes.stopParticipants();
+    if (this.isQuarantined) this.processes.stopParticipants();
     else this.processes.startAdmitted();
   }
 
   /** Handles a peer's rejection of this node's handshake, and stops the node if the rejection is conclusive. */
   private onRefused(peer: NodeId, { reason, text }: Refused): void {
-    // A stranger's rejection says nothing about this node, and the link has logged it already.
-    if (reason === "stranger") return;
+    // A foreign node's rejection says nothing about this node, and the link has logged it already.
+    if (reason === "wrongNode") return;
     this.logger.error({ peer, reason }, text);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     if (this.refusals.refuse(peer, voters)) this.fail(new HostError({ code: "refused", peer, reason: text }));

@@ -5,7 +5,7 @@
  * can then recover from them while the rest of the node keeps running.
  */
 
-import type { Standing } from "@quorate/consensus/admission";
+import type { AdmissionStatus } from "@quorate/consensus/admission";
 import type { Logger } from "@quorate/net/logging";
 import type { Wal } from "@quorate/storage";
 
@@ -32,15 +32,15 @@ export class ProcessTable {
   private readonly unused = new UnusedGroups();
   /** Ids of the groups that had records in the log at startup. */
   readonly recordedGroups: Set<number> = new Set();
-  private readonly standing: () => Standing | undefined;
+  private readonly status: () => AdmissionStatus | undefined;
   /** The groups that cannot start until the admission process lets them, each mapped to its group id. */
   private readonly deferred = new Map<Hosted, number>();
   /** The groups that {@link replayGroups} has started. */
   private readonly replaying = new Set<Hosted>();
 
-  /** @param standing - Returns the admission process's latest output, which lists the groups that may start. */
-  constructor(standing: () => Standing | undefined) {
-    this.standing = standing;
+  /** @param status - Returns the admission process's latest output, which lists the groups that may start. */
+  constructor(status: () => AdmissionStatus | undefined) {
+    this.status = status;
   }
 
   isFree(id: number): boolean {
@@ -68,12 +68,12 @@ export class ProcessTable {
 
   /** Starts the deferred groups that have been admitted. */
   startAdmitted(): void {
-    const standing = this.standing();
+    const status = this.status();
     for (const [hosted, id] of this.deferred) {
-      const admitted = standing?.groups.find(({ group }) => group === id);
+      const admitted = status?.groups.find(({ group }) => group === id);
       if (admitted === undefined) continue;
       this.deferred.delete(hosted);
-      hosted.start(standing!.diskId, admitted);
+      hosted.start(status!.diskId, admitted);
     }
   }
 

@@ -1,4 +1,4 @@
-export { foundingTerms } from "../gateway/founders.ts";
+export { foundingSettingsOf } from "../gateway/founders.ts";
 export { FLAGS, help } from "./flags.ts";
 export type { LogRotation } from "./log-rotation.ts";
 export { restoredMember } from "./member-directory.ts";

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 
-import { readPage } from "@quorate/host";
+import { readAdmissionState } from "@quorate/host";
 import type { Member } from "@quorate/service";
 
 import type { ConfiguredServer } from "../ensemble/configured-servers.ts";
@@ -23,7 +23,7 @@ export interface ServerPlacement {
   readonly founders: readonly string[];
   readonly members: readonly Member[];
   /** The `group.N` and `weight.N` lines. Servers that differ in them found nothing, because their quorums might not intersect. */
-  readonly terms: string;
+  readonly foundingSettings: string;
 }
 
 export const FIXED_GROUPS =
@@ -62,7 +62,7 @@ export function placeOf(
   const members = merged(saved?.members ?? (servers.length === 0 ? alone : []), listed);
   const voters = servers.filter(({ isObserver }) => !isObserver).map((server) => `${server.id}`);
   const founders = (saved?.founders ?? (voters.length === 0 ? [name] : voters)).toSorted();
-  const place = { name, dataDir, clusterToken, members, founders, terms: groups?.lines.join("\n") ?? "" };
+  const place = { name, dataDir, clusterToken, members, founders, foundingSettings: groups?.lines.join("\n") ?? "" };
   checkGroups(place);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? founders;
   if (grouped.toSorted().join() !== founders.join()) {
@@ -79,8 +79,8 @@ export function mayBeginEmpty({ createsTree, dataDir }: ZooConfig): boolean {
 }
 
 /** @throws ZooConfigError if the directory belongs to an ensemble with other quorum groups or weights. */
-export function checkGroups({ dataDir, terms }: ServerPlacement): void {
-  if ((readPage(dataDir)?.charter?.origin.terms ?? terms) === terms) return;
+export function checkGroups({ dataDir, foundingSettings }: ServerPlacement): void {
+  if ((readAdmissionState(dataDir)?.cluster?.origin.settings ?? foundingSettings) === foundingSettings) return;
   throw new ZooConfigError(`${dataDir} has the data of an ensemble with different groups or weights; ${FIXED_GROUPS}`);
 }
 

@@ -213,7 +213,7 @@ export class Routines {
    */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
-    const others = (this.host.node.standing?.peers ?? []).filter(({ objection }) => objection === "otherCluster");
+    const others = (this.host.node.admissionStatus?.peers ?? []).filter(({ mismatch }) => mismatch === "otherCluster");
     const strangers = participants.map(({ id }) => id).filter((id) => others.some(({ name }) => serverId(name) === id));
     if (strangers.length <= participants.length / 2) return;
     const reason = `the servers ${strangers.join(", ")} have formed a different ensemble. If that was an accident, stop them, move their "quorate" directories away, and start them after this server. If theirs is the ensemble that you want, leave this server off: a new ensemble on reused machines needs its own QUORATE_CLUSTER_TOKEN`;

@@ -54,10 +54,10 @@ test("a server keeps a fetched tree when it restarts, until ZooKeeper's files ch
   assert.equal(await zxidAtStart(), 20);
 });
 
-test("a fetched tree is dropped if it is not the chosen one, or if the server's charter has changed", async (t) => {
+test("a fetched tree is dropped if it is not the chosen one, or if the server's cluster identity has changed", async (t) => {
   const { config, place, zxidAtStart } = await prepare(t);
   const fetched = (await fetchLaterTree(config, place, signal))!;
-  assert.equal(await adoptTree(config, place, { ...fetched, charterId: "another" }), false);
+  assert.equal(await adoptTree(config, place, { ...fetched, clusterId: "another" }), false);
   fetched.tree.delete("/large", 23);
   assert.equal(await adoptTree(config, place, fetched), false);
   assert.equal(await zxidAtStart(), 20);

@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import { json as readJson } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 
-import { type PeerLogin, readPage } from "@quorate/host";
+import { type PeerLogin, readAdmissionState } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 
 import type { ServerPlacement } from "../compat/place.ts";
@@ -33,8 +33,8 @@ export interface FetchedTree {
   readonly from: number;
   readonly state: ConvertedState;
   readonly tree: ImportedTree;
-  /** The id of the charter that this server had when it chose the tree, if it had one. */
-  readonly charterId: string | undefined;
+  /** The id of the cluster to which this server belonged when it chose the tree, if any. */
+  readonly clusterId: string | undefined;
 }
 
 /** What another server's status says about the data with which it has begun. */
@@ -60,7 +60,8 @@ export async function queryBeginnings(config: ZooConfig, place: ServerPlacement)
     // The cast is unchecked, but any other answer throws below, and is treated as no answer.
     const status = (await readJson(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
     const { origin, founders, groups } = status;
-    const isPartner = !server.isObserver && founders.join() === place.founders.join() && origin.terms === place.terms;
+    const isPartner =
+      !server.isObserver && founders.join() === place.founders.join() && origin.terms === place.foundingSettings;
     return [{ id: server.id, state: parseState(origin.state), hasLeader: groups[0]!.leader !== null, isPartner }];
   };
   const others = config.servers.filter(({ id }) => id !== config.id);
@@ -92,14 +93,14 @@ export async function fetchLaterTree(
   place: ServerPlacement,
   signal: AbortSignal,
 ): Promise<FetchedTree | undefined> {
-  const { charter, view = [] } = readPage(place.dataDir) ?? {};
+  const { cluster, view = [] } = readAdmissionState(place.dataDir) ?? {};
   const partners = (await queryBeginnings(config, place)).filter(({ isPartner }) => isPartner);
   const reports = new Map(partners.flatMap(({ id, state }) => (state ? [[`${id}`, state] as const] : [])));
   const state = chooseState({
     own: stateIn(place.dataDir)!,
     founders: place.founders.length,
-    hasCharter: charter !== undefined,
-    partners: (charter?.disks ?? view).map(({ name }) => name),
+    hasCluster: cluster !== undefined,
+    partners: (cluster?.disks ?? view).map(({ name }) => name),
     reports,
   });
   if (state === undefined) return undefined;
@@ -108,7 +109,7 @@ export async function fetchLaterTree(
     const reported = reports.get(`${server.id}`);
     if (reported === undefined || compareStates(reported, state) !== 0) continue;
     try {
-      return { from: server.id, state, tree: await fetchFrom(config, server, signal), charterId: charter?.id };
+      return { from: server.id, state, tree: await fetchFrom(config, server, signal), clusterId: cluster?.id };
     } catch (error) {
       failure = error;
     }
@@ -122,8 +123,8 @@ export async function fetchLaterTree(
  * @throws StorageError
  */
 export async function adoptTree(config: ZooConfig, place: ServerPlacement, fetched: FetchedTree): Promise<boolean> {
-  // The node kept running during the transfer. If it has stored a charter since, it may have voted.
-  if (readPage(place.dataDir)?.charter?.id !== fetched.charterId) return false;
+  // The node kept running during the transfer. If it has stored a cluster identity since, it may have voted.
+  if (readAdmissionState(place.dataDir)?.cluster?.id !== fetched.clusterId) return false;
   const converted = loadTree(fetched.tree, fetched.state);
   // The sender may have changed its own state since it reported it.
   if (converted.state.hash !== fetched.state.hash) return false;

@@ -1,6 +1,6 @@
 /**
  * Tries every order in which the servers of an ensemble can choose states and found clusters. The model keeps of the
- * admission process only what its rule A1 promises: the servers with one state agree on at most one charter, which lists a
+ * admission process only what its rule A1 promises: the servers with one state agree on at most one cluster identity, which lists a
  * majority, and only the disks in it vote.
  */
 
@@ -12,9 +12,9 @@ import { chooseState, type ConvertedState, type Situation } from "./choice.ts";
 interface Founding {
   /** The disks that have entered the founders' view. They stay in it, even if their servers take another state. */
   readonly met: number;
-  /** The view that has become the charter, or 0. */
-  readonly charter: number;
-  /** The servers that have ever stored the charter. Each of them may have voted. */
+  /** The view that has become the cluster identity, or 0. */
+  readonly clusterIdentity: number;
+  /** The servers that have ever stored the cluster identity. Each of them may have voted. */
   readonly stored: number;
 }
 
@@ -35,23 +35,23 @@ function* stepsOf(world: World, id: number, founders: number, choose: Choose): I
   const { zxids, foundings } = world;
   const zxid = zxids[id]!;
   const founding = foundings[zxid]!;
-  const { met, charter, stored } = founding;
+  const { met, clusterIdentity, stored } = founding;
   const change = (changes: Partial<Founding>): World => {
     return { zxids, foundings: foundings.map((each) => (each === founding ? { ...each, ...changes } : each)) };
   };
-  if (charter !== 0) yield [change({ stored: stored | (1 << id) }), true];
+  if (clusterIdentity !== 0) yield [change({ stored: stored | (1 << id) }), true];
   else if (!has(met, id)) yield [change({ met: met | (1 << id) }), true];
   // A disk may have agreed to the view just before its server took another state, but nobody can count on that.
   else if (2 * idsIn(met).length > founders) {
-    yield [change({ charter: met, stored: 1 << id }), idsIn(met).every((each) => zxids[each] === zxid)];
+    yield [change({ clusterIdentity: met, stored: 1 << id }), idsIn(met).every((each) => zxids[each] === zxid)];
   }
-  const hasCharter = has(stored, id);
-  const partners = idsIn(has(met, id) || hasCharter ? met : 0).map(String);
+  const hasCluster = has(stored, id);
+  const partners = idsIn(has(met, id) || hasCluster ? met : 0).map(String);
   const everybody = 2 ** zxids.length - 1 - (1 << id);
   // Any of the other servers may fail to answer, or to send its tree.
   for (let heard = everybody; heard > 0; heard = (heard - 1) & everybody) {
     const reports = new Map(idsIn(heard).map((each) => [`${each}`, stateOf(zxids[each]!)]));
-    const chosen = choose({ own: stateOf(zxid), founders, hasCharter, partners, reports });
+    const chosen = choose({ own: stateOf(zxid), founders, hasCluster, partners, reports });
     if (chosen === undefined) continue;
     yield [{ foundings, zxids: zxids.map((each, i) => (i === id ? chosen.zxid : each)) }, heard === everybody];
   }
@@ -64,11 +64,12 @@ function* stepsOf(world: World, id: number, founders: number, choose: Choose): I
 export function explore(founders: number, start: readonly number[], choose: Choose = chooseState): void {
   const isMajority = (ids: readonly unknown[]): boolean => 2 * ids.length > founders;
   const keyOf = ({ zxids, foundings }: World): string =>
-    zxids.join("") + foundings.map(({ met, charter, stored }) => `${met},${charter},${stored}`).join();
-  const first = { zxids: start, foundings: [0, 1, 2].map(() => ({ met: 0, charter: 0, stored: 0 })) };
+    zxids.join("") + foundings.map(({ met, clusterIdentity, stored }) => `${met},${clusterIdentity},${stored}`).join();
+  const first = { zxids: start, foundings: [0, 1, 2].map(() => ({ met: 0, clusterIdentity: 0, stored: 0 })) };
   const worlds = new Map<string, World>([[keyOf(first), first]]);
   for (const [key, world] of worlds) {
-    const votersOf = (zxid: number): number[] => idsIn(world.foundings[zxid]!.charter & world.foundings[zxid]!.stored);
+    const votersOf = (zxid: number): number[] =>
+      idsIn(world.foundings[zxid]!.clusterIdentity & world.foundings[zxid]!.stored);
     const serving = [0, 1, 2].filter((zxid) => isMajority(votersOf(zxid)));
     assert.ok(serving.length <= 1, "two trees serve");
     for (const zxid of serving) {

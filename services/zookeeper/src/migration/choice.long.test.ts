@@ -16,7 +16,7 @@ for (const founders of [2, 4, 5]) {
 test("each part of the rule is needed", () => {
   const fails = (founders: number, start: number[], change: (given: Situation) => Partial<Situation>, fault: RegExp) =>
     assert.throws(() => explore(founders, start, (given) => chooseState({ ...given, ...change(given) })), fault);
-  fails(3, [1, 1, 2], () => ({ hasCharter: false }), /two trees serve|the voters have left/);
-  fails(5, [1, 1, 1, 2], ({ hasCharter }) => (hasCharter ? { reports: new Map() } : {}), /no leader/);
-  fails(5, [1, 1, 1, 1, 2], ({ hasCharter }) => (hasCharter ? {} : { partners: [] }), /no leader/);
+  fails(3, [1, 1, 2], () => ({ hasCluster: false }), /two trees serve|the voters have left/);
+  fails(5, [1, 1, 1, 2], ({ hasCluster }) => (hasCluster ? { reports: new Map() } : {}), /no leader/);
+  fails(5, [1, 1, 1, 1, 2], ({ hasCluster }) => (hasCluster ? {} : { partners: [] }), /no leader/);
 });

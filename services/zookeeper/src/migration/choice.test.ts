@@ -8,7 +8,7 @@ test("any majority of three servers founds one cluster with all committed writes
   for (const start of [1, 2, 3].flatMap((running) => startsOf(running))) explore(3, start);
 });
 
-test("five servers elect a leader although a founder leaves while the others agree on their charter", () => {
+test("five servers elect a leader although a founder leaves while the others agree on their cluster identity", () => {
   explore(5, [1, 1, 1, 2]);
 });
 
@@ -17,7 +17,7 @@ test("a majority with equal states does not yield to a single server", () => {
     ["2", stateOf(1)],
     ["3", stateOf(2)],
   ]);
-  assert.equal(chooseState({ own: stateOf(1), founders: 3, hasCharter: false, partners: ["1"], reports }), undefined);
+  assert.equal(chooseState({ own: stateOf(1), founders: 3, hasCluster: false, partners: ["1"], reports }), undefined);
 });
 
 test("the epoch decides before the zxid, and the hash breaks ties", () => {

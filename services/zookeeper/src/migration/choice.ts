@@ -1,6 +1,6 @@
 /**
  * Decides with whose data a converted ensemble begins. Servers that were stopped under load have different last
- * transactions, but the founders of a cluster must begin with the same state. The state's id is in their charter, so
+ * transactions, but the founders of a cluster must begin with the same state. The state's id is in their cluster identity, so
  * only servers with equal states found one together. A server that sees a later state than its own therefore fetches it,
  * and starts again with that.
  *
@@ -8,9 +8,9 @@
  * the servers. So the cluster's state is at least as late as the files of a majority, one of which has every committed
  * transaction. A later state includes them all, because states are ordered as in ZooKeeper's own election.
  *
- * **No two trees serve.** A server votes only after it has stored its cluster's charter (admission-A1), and from then on it
+ * **No two trees serve.** A server votes only after it has stored its cluster's identity (admission-A1), and from then on it
  * keeps its state. Two clusters that serve would need a server in common. The only exception is a cluster so many of whose
- * founders have left without a charter that it can never elect a leader.
+ * founders have left without a cluster identity that it can never elect a leader.
  *
  * A server changes its state only once it has the whole tree. If the holder of the latest state dies before anybody has
  * fetched it, the others simply choose among themselves. choice.fixture.ts tries every order of these steps.
@@ -30,9 +30,9 @@ export interface Situation {
   readonly own: ConvertedState;
   /** Number of participants in `zoo.cfg`. */
   readonly founders: number;
-  /** Whether this server has stored the charter of a cluster. */
-  readonly hasCharter: boolean;
-  /** The servers whose disks are in that charter, or else in this server's view of the founders. */
+  /** Whether this server has stored the identity of a cluster. */
+  readonly hasCluster: boolean;
+  /** The servers whose disks are in that cluster identity, or else in this server's view of the founders. */
   readonly partners: readonly string[];
   /**
    * The states of the other participants that have answered, by name. They must have been asked after `partners` was read,
@@ -42,13 +42,13 @@ export interface Situation {
 }
 
 /** Returns the state that a server should take in place of its own, or undefined if it should keep its own. */
-export function chooseState({ own, founders, hasCharter, partners, reports }: Situation): ConvertedState | undefined {
+export function chooseState({ own, founders, hasCluster, partners, reports }: Situation): ConvertedState | undefined {
   const states = [...reports.values()];
   const latest = states.toSorted(compareStates).at(-1);
   if (latest === undefined || compareStates(latest, own) <= 0) return undefined;
   const isOwn = (state: ConvertedState = own): boolean => compareStates(state, own) === 0;
   const staying = partners.filter((name) => isOwn(reports.get(name))).length;
-  if (hasCharter) return 2 * staying > founders ? undefined : latest;
+  if (hasCluster) return 2 * staying > founders ? undefined : latest;
   // A majority that agrees needs no transfer, and should not yield to a single server whose files differ. But it cannot
   // found a cluster if a partner has left, because that takes the consent of every disk in the view.
   const isAgreed = 2 * (1 + states.filter((state) => isOwn(state)).length) > founders;

@@ -1,7 +1,7 @@
 /**
  * Converts ZooKeeper's files (`version-2`) into a node's data directory, and back, while no server runs.
  *
- * Each founder converts its own files. The result is its first state, so only servers with equal states found an
+ * Each founder converts its own files. The result is its initial state, so only servers with equal states found an
  * ensemble together. choice.ts explains how servers with different states come to agree on one.
  */
 
@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
-import { firstState, readOrigin, readSurvivor, writeMember } from "@quorate/host";
+import { initialState, readOrigin, readSurvivor, writeMember } from "@quorate/host";
 import { encode } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
 import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
@@ -26,7 +26,7 @@ import { importedSessions } from "./imported-sessions.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { exportTree, loadCommands } from "./transfer.ts";
 
-/** The id of a first state that was converted from ZooKeeper's data. It has the zxid, the epoch and the hash. */
+/** The id of an initial state that was converted from ZooKeeper's data. It has the zxid, the epoch and the hash. */
 const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
@@ -139,19 +139,19 @@ export async function writeConverted(
   { machine, state }: Converted,
   former: "keep" | "delete",
 ): Promise<void> {
-  const { name, dataDir, founders, clusterToken: seed } = place;
+  const { name, dataDir, founders, clusterToken } = place;
   const origin = { state: `converted-${state.zxid.toString(16)}-${state.epoch}-${state.hash}`, replaces: [] };
   const fresh = `${dataDir}.tmp`;
   fs.rmSync(fresh, { recursive: true, force: true });
-  const first = firstState(GROUP.groupId, { name: GROUP.name, machine }, config.engine);
-  await writeMember({ name, dataDir: fresh, founders, seed, origin }, [first]);
+  const first = initialState(GROUP.groupId, { name: GROUP.name, machine }, config.engine);
+  await writeMember({ name, dataDir: fresh, founders, clusterToken, origin }, [first]);
   writeSmallFile(path.join(fresh, SOURCES), { files: fingerprintOf(config, place) });
   const aside = fs.existsSync(dataDir) ? setAside(dataDir) : undefined;
   move(fresh, dataDir);
   if (aside !== undefined && former === "delete") fs.rmSync(aside, { recursive: true });
 }
 
-/** Returns the state that a first state's id stands for, or undefined if it does not come from a conversion. */
+/** Returns the state that an initial state's id stands for, or undefined if it does not come from a conversion. */
 export function parseState(id: string = ""): ConvertedState | undefined {
   const [, zxid = "", epoch, hash] = STATE_ID.exec(id) ?? [];
   return hash === undefined ? undefined : { zxid: Number.parseInt(zxid, 16), epoch: Number(epoch), hash };
@@ -163,12 +163,12 @@ export function stateIn(dataDir: string): ConvertedState | undefined {
 }
 
 /** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
-function fingerprintOf(config: ZooConfig, { founders, clusterToken, terms }: ServerPlacement): string {
+function fingerprintOf(config: ZooConfig, { founders, clusterToken, foundingSettings }: ServerPlacement): string {
   const files = originalPaths(config).map((file) => {
     const { size, mtimeMs } = fs.statSync(file);
     return `${path.basename(file)} ${size} ${mtimeMs}`;
   });
-  const facts = [files.toSorted(), founders, clusterToken, terms, config.engine, config.hasOldTtlNodes];
+  const facts = [files.toSorted(), founders, clusterToken, foundingSettings, config.engine, config.hasOldTtlNodes];
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex");
 }
 

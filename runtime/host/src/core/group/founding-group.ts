@@ -7,7 +7,7 @@
  */
 
 import { type EngineName, foundingRecords, Values } from "@quorate/consensus";
-import type { AdmittedGroup, Charter, Origin } from "@quorate/consensus/admission";
+import type { AdmittedGroup, ClusterIdentity, Origin } from "@quorate/consensus/admission";
 import { encode, type NodeId, type Reader } from "@quorate/kernel";
 
 import type { SharedLog } from "../driver.ts";
@@ -15,7 +15,7 @@ import { HostError } from "../errors.ts";
 import type { Hosted } from "../hosted-process.ts";
 import { groupRecordCodec, isPiece } from "./records.ts";
 
-export interface FirstState {
+export interface InitialState {
   /** Identifies the state and the engine. Founders with different origins found no cluster. */
   readonly origin: Origin;
   readonly engine: EngineName;
@@ -25,35 +25,35 @@ export interface FirstState {
   close(): void;
 }
 
-/** Reads and checks a group's first state, or resolves to undefined if a new group should begin empty. */
-export type LoadFirstState = () => Promise<FirstState | undefined>;
+/** Reads and checks a group's initial state, or resolves to undefined if a new group should begin empty. */
+export type LoadInitialState = () => Promise<InitialState | undefined>;
 
 interface Surroundings {
   readonly log: Pick<SharedLog, "append" | "flush">;
-  readonly charter: () => Charter | undefined;
+  readonly clusterIdentity: () => ClusterIdentity | undefined;
   readonly onFatal: (error: unknown) => void;
 }
 
 /** After this many pieces, the writer waits for the disk, so that a large state does not pile up in memory. */
 const PIECES_PER_SYNC = 16;
 
-/** Wraps a group's process, and delays its start on a founder's disk until the first state is durable. */
+/** Wraps a group's process, and delays its start on a founder's disk until the initial state is durable. */
 export class FoundingGroup implements Hosted {
   private readonly id: number;
   private readonly hosted: Hosted;
-  private readonly load: LoadFirstState;
+  private readonly load: LoadInitialState;
   private readonly node: Surroundings;
-  private state: FirstState | undefined;
+  private state: InitialState | undefined;
   /**
    * Whether the group's log had nothing to continue from at the start. Pieces alone do not count, because they are what
-   * remains if a member is killed while it stores its first state.
+   * remains if a member is killed while it stores its initial state.
    */
   private isEmpty = true;
   private isStopped = false;
   /** The position in the log for which the writer is waiting, and the function that ends the wait. */
   private awaited: { readonly place: number; readonly wake: () => void } | undefined;
 
-  constructor(id: number, hosted: Hosted, load: LoadFirstState, node: Surroundings) {
+  constructor(id: number, hosted: Hosted, load: LoadInitialState, node: Surroundings) {
     this.id = id;
     this.hosted = hosted;
     this.load = load;
@@ -66,7 +66,7 @@ export class FoundingGroup implements Hosted {
   }
 
   /**
-   * Loads the first state if the log is empty, and resolves to its origin. The node calls this after it has read its log,
+   * Loads the initial state if the log is empty, and resolves to its origin. The node calls this after it has read its log,
    * and before it starts the admission process.
    */
   async prepare(): Promise<Origin | undefined> {
@@ -79,7 +79,7 @@ export class FoundingGroup implements Hosted {
   }
 
   start(diskId?: NodeId, admitted?: AdmittedGroup): void {
-    const { origin } = this.node.charter()!;
+    const { origin } = this.node.clusterIdentity()!;
     const start = (): void => {
       this.state?.close();
       this.hosted.start(diskId, admitted);
@@ -112,13 +112,13 @@ export class FoundingGroup implements Hosted {
   }
 
   /**
-   * Appends the first state to the log, and passes each record to the process as a restart would.
+   * Appends the initial state to the log, and passes each record to the process as a restart would.
    * @throws HostError if the member was restarted with another state than the one on which the founders have agreed.
    */
   private async store(agreed: Origin, voters: readonly NodeId[]): Promise<void> {
     const { state, id, node } = this;
-    if (state?.origin.state !== agreed.state || state.origin.terms !== agreed.terms) {
-      const reason = `this member has founded its cluster on a backup, but stopped before it had stored that backup. Open it again with the same \`restoreFrom\`, and with ${agreed.terms}`;
+    if (state?.origin.state !== agreed.state || state.origin.settings !== agreed.settings) {
+      const reason = `this member has founded its cluster on a backup, but stopped before it had stored that backup. Open it again with the same \`restoreFrom\`, and with ${agreed.settings}`;
       throw new HostError({ code: "unusableData", reason });
     }
     const group = { index: 1, term: 1, engine: state.engine, voters };

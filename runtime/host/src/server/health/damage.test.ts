@@ -8,10 +8,10 @@ import { Journal } from "@quorate/consensus/conformance";
 import { until } from "@quorate/testkit/wait";
 
 import { readSurvivor } from "../founding.ts";
-import { PAGE_FILES } from "../members/page-file.ts";
+import { ADMISSION_FILES } from "../members/admission-file.ts";
 import { Members } from "./members.fixture.ts";
 
-const DAMAGED_FILES = { log: ["wal/segment-0000000000000001.wal"], page: PAGE_FILES };
+const DAMAGED_FILES = { log: ["wal/segment-0000000000000001.wal"], admissionFiles: ADMISSION_FILES };
 
 /** Empties some files of a member, and returns a function that puts their content back. */
 function damage(members: Members, name: string, names: readonly string[]): () => void {

@@ -6,13 +6,13 @@ import { StorageError, type Wal } from "@quorate/storage";
 
 import { HostError, REJOIN } from "../../core/errors.ts";
 import type { NodeGroup } from "../../core/group/node-group.ts";
-import { isMarkedFounder } from "../members/disk-standing.ts";
-import { PAGE_FILES, readPage } from "../members/page-file.ts";
+import { isMarkedFounder } from "../members/marker-files.ts";
+import { ADMISSION_FILES, readAdmissionState } from "../members/admission-file.ts";
 
 /** Damage after which a disk can never vote again. */
 export interface Damage {
-  /** Whether the log cannot be read, or the page that says under which id the log has voted. */
-  readonly type: "log" | "page";
+  /** Whether the log cannot be read, or admission's persistent state, which says under which id the log has voted. */
+  readonly type: "log" | "admissionFiles";
   readonly finding: string;
   /** Whether the disk knows of other members, which may have the data. */
   readonly hasOthers: boolean;
@@ -33,14 +33,18 @@ const DAMAGE: ReadonlySet<StorageError["code"]> = new Set([
  */
 export function damageOfLog(error: unknown, dataDir: string): Damage {
   if (!(error instanceof StorageError) || !DAMAGE.has(error.code)) throw error;
-  return { type: "log", finding: error.message, hasOthers: (readPage(dataDir)?.sightings.length ?? 0) > 0 };
+  return { type: "log", finding: error.message, hasOthers: (readAdmissionState(dataDir)?.lastSeen.length ?? 0) > 0 };
 }
 
-/** For a directory whose log has records, describes the loss of its page. A restored directory has no page yet. */
-export function damageOfPage(dataDir: string, groups: readonly NodeGroup[]): Damage | undefined {
-  if (readPage(dataDir) !== undefined || isMarkedFounder(dataDir)) return undefined;
-  const finding = `${PAGE_FILES.join(" and ")} in ${dataDir}, which say what disk this is, are both missing or damaged`;
-  return { type: "page", finding, hasOthers: groups.some(({ log }) => members(log.configuration).length > 1) };
+/** For a directory whose log has records, describes the loss of its persistent state. A restored directory has none yet. */
+export function damageOfAdmissionFiles(dataDir: string, groups: readonly NodeGroup[]): Damage | undefined {
+  if (readAdmissionState(dataDir) !== undefined || isMarkedFounder(dataDir)) return undefined;
+  const finding = `${ADMISSION_FILES.join(" and ")} in ${dataDir}, which say what disk this is, are both missing or damaged`;
+  return {
+    type: "admissionFiles",
+    finding,
+    hasOthers: groups.some(({ log }) => members(log.configuration).length > 1),
+  };
 }
 
 /**
@@ -53,7 +57,7 @@ export function checkRejoin(
   isIndependent: boolean = false,
 ): void {
   if (hasOthers && mayRejoin) return;
-  const inCluster = type === "page" ? "The data is intact: run quorate recover" : NO_OTHERS;
+  const inCluster = type === "admissionFiles" ? "The data is intact: run quorate recover" : NO_OTHERS;
   const alone = isIndependent
     ? "Start the node on an empty directory, and it fetches the data from its peers"
     : inCluster;

@@ -18,7 +18,7 @@ import { type Address } from "@quorate/net";
 import { DataDirectory } from "@quorate/storage";
 
 import { faultOf } from "./group-health.ts";
-import { markFounder } from "../members/disk-standing.ts";
+import { markFounder } from "../members/marker-files.ts";
 import { Node } from "../node.ts";
 
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
@@ -40,7 +40,7 @@ async function writeSealedLog(dataDir: string): Promise<void> {
     { term: 1, kind: "seal", data: Uint8Array.of(0xff, 0xff) },
   ];
   const state = { type: "state", term: 1, votedFor: "n1" };
-  const directory = await DataDirectory.open({ path: dataDir, seed: "", nodeId: "n1" });
+  const directory = await DataDirectory.open({ path: dataDir, clusterToken: "", nodeId: "n1" });
   const wal = await directory.openWal({ onDurable: () => {}, onFailure: assert.fail }, () => {});
   const seal = {
     index: 0,

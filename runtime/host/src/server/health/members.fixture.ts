@@ -53,7 +53,7 @@ export class Members {
     await all[0]!.group.execute(utf8("first"), { timeoutMs: 30_000 });
     await until("all members have met and caught up", () => {
       return all.every(({ node, journal }) => {
-        const { met, hasServed } = node.standing!;
+        const { met, hasServed } = node.admissionStatus!;
         return hasServed && met.length === all.length - 1 && journal.length === 1;
       });
     });

@@ -80,7 +80,7 @@ class Cluster {
   async found(): Promise<void> {
     const all = await Promise.all(NAMES.map((name) => this.start(name)));
     for (const { group } of all) await group.execute(utf8("first"), { timeoutMs: 30_000 });
-    await until(() => all.every(({ node }) => node.standing!.met.length === 2));
+    await until(() => all.every(({ node }) => node.admissionStatus!.met.length === 2));
   }
 
   async stop(...names: readonly string[]): Promise<void> {
@@ -101,7 +101,8 @@ class Cluster {
     await until(() => {
       return NAMES.map((each) => this.member(each).group).every(({ disks, log }) => {
         return (
-          disks.voters.includes(this.member(name).node.standing!.diskId) && log.commitIndex >= log.configurationIndex
+          disks.voters.includes(this.member(name).node.admissionStatus!.diskId) &&
+          log.commitIndex >= log.configurationIndex
         );
       });
     });
@@ -280,14 +281,14 @@ test("two empty members found no cluster beside the one that still has the data"
   }
 });
 
-test("where a majority may found the cluster, a late founder's disk is entered in the log before it votes", async (t) => {
+test("where a majority may found the cluster, a late founder's disk is admitted in the log before it votes", async (t) => {
   const cluster = new Cluster(t);
   const start = (name: string): Promise<Member> => cluster.start(name, { founding: "majority", rejoin: false });
   const [first] = await Promise.all([start("n1"), start("n2")]);
   await first.group.execute(utf8("early"), { timeoutMs: 40_000 });
   const { node, group } = await start("n3");
   await cluster.votes("n3");
-  assert.deepEqual([node.standing?.isFirstDisk, group.disks.voters.includes("n3")], [true, false]);
+  assert.deepEqual([node.admissionStatus?.isFirstDisk, group.disks.voters.includes("n3")], [true, false]);
   await cluster.stop("n1");
   assert.equal(await group.execute(utf8("late"), { timeoutMs: 40_000 }), 1);
 });

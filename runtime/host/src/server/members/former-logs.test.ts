@@ -41,7 +41,7 @@ test("members that have all lost their data directories found no cluster beside 
   for (const name of members.names) fs.rmSync(members.file(name), { recursive: true });
   for (let start = 0; start < 2; start++) {
     const all = await Promise.all(members.names.map((name) => members.start(name)));
-    for (const { node } of all) assert.deepEqual(node.standing!.wait, { type: "addition" });
+    for (const { node } of all) assert.deepEqual(node.admissionStatus!.wait, { type: "addition" });
     await members.stop(...members.names);
   }
 });

@@ -14,7 +14,7 @@ import { DataDirectory, otherLogs, WAL_NAME } from "@quorate/storage";
 
 import { HostError } from "../../core/errors.ts";
 import type { NodeOptions } from "../node-options.ts";
-import { isMarkedFounder } from "./disk-standing.ts";
+import { isMarkedFounder } from "./marker-files.ts";
 
 /**
  * An empty file in a log's folder, which says that the log's member has met other members. The settings cannot tell

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 
-import { pageCodec } from "@quorate/consensus/admission";
+import { persistentStateCodec } from "@quorate/consensus/admission";
 import { encode, utf8 } from "@quorate/kernel";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
 import { Members } from "../health/members.fixture.ts";
-import { rejectDirectory } from "./disk-standing.ts";
-import { PageFile, readPage } from "./page-file.ts";
+import { rejectDirectory } from "./marker-files.ts";
+import { AdmissionFile, readAdmissionState } from "./admission-file.ts";
 
 test("the members of a second cluster stop, and only one that nobody has used gives up its data", async (t) => {
   const members = new Members(t);
@@ -26,7 +26,7 @@ test("the members of a second cluster stop, and only one that nobody has used gi
       return members.start(name);
     }),
   );
-  await until("the second cluster is at work", () => second.every(({ node }) => node.standing!.hasServed));
+  await until("the second cluster has served", () => second.every(({ node }) => node.admissionStatus!.hasServed));
   await members.start("n3");
   await until("it stops", () => second.every(({ fatal }) => fatal.length > 0));
   assert.deepEqual([members.hasGivenUp("n1"), members.hasGivenUp("n2")], [false, true]);
@@ -39,7 +39,7 @@ test("a member notices that its cluster has served, however short the time with 
   const all = await Promise.all(members.names.map((name) => members.start(name)));
   for (const { group } of all) await group.execute(utf8("first"), { timeoutMs: 30_000 });
   await members.stop("n2", "n3");
-  await until("n1 has served", () => all[0]!.node.standing!.hasServed);
+  await until("n1 has served", () => all[0]!.node.admissionStatus!.hasServed);
 });
 
 test("a node that has set its data aside founds no cluster, whatever its settings say", async (t) => {
@@ -48,31 +48,41 @@ test("a node that has set its data aside founds no cluster, whatever its setting
   await members.stop("n1");
   rejectDirectory(members.file("n1"), "it is outdated");
   const { node } = await members.start("n1");
-  assert.deepEqual(node.standing!.wait, { type: "addition" });
+  assert.deepEqual(node.admissionStatus!.wait, { type: "addition" });
 });
 
-test("a disk that has lost its page stores no new one beside its old log", async (t) => {
+test("a disk that has lost its persistent state stores no new one beside its old log", async (t) => {
   const members = new Members(t);
   await members.found();
   await members.stop("n2", "n3");
   for (const name of ["admission.1", "admission.2"]) fs.rmSync(members.file("n3", name));
   const { node } = await members.start("n3");
   await until("n3 has heard of the cluster", () => node.clusterId !== "");
-  assert.equal(readPage(members.file("n3")), undefined);
+  assert.equal(readAdmissionState(members.file("n3")), undefined);
 });
 
 for (const engine of ["raft", "paxos", "zab"] as const) {
-  test(`on ${engine}, a retired disk replays its log, but does not lead even as the only voter`, async (t) => {
+  test(`on ${engine}, a disk of a replaced cluster replays its log, but does not lead even as the only voter`, async (t) => {
     const members = new Members(t, ["n1"], engine);
     await members.found();
     // The commit index of the first command reaches the disk together with this one.
     await members.member("n1").group.execute(utf8("second"));
     await members.stop("n1");
-    const file = new PageFile(members.file("n1"), { onDurable: () => {}, onError: assert.ifError, isVolatile: false });
-    file.append(0, encode(pageCodec, { ...readPage(members.file("n1"))!, ban: { type: "retired", peer: "n2" } }));
+    const file = new AdmissionFile(members.file("n1"), {
+      onDurable: () => {},
+      onError: assert.ifError,
+      isVolatile: false,
+    });
+    file.append(
+      0,
+      encode(persistentStateCodec, {
+        ...readAdmissionState(members.file("n1"))!,
+        quarantine: { type: "clusterReplaced", peer: "n2" },
+      }),
+    );
     await file.close();
     const { node, group, journal, fatal } = await members.start("n1");
-    assert.ok(node.abstains);
+    assert.ok(node.isQuarantined);
     await assert.rejects(group.execute(utf8("third"), { timeoutMs: 400 }));
     await group.read("stale");
     assert.deepEqual([journal.commands[0], group.status().leader, fatal], ["first", undefined, []]);

@@ -1,16 +1,16 @@
 /**
  * Connects a server's data directory to its admission process. It tells the process what the directory holds, stores the
- * process's page there, and turns the process's verdicts into the errors with which the node stops.
+ * process's persistent state there, and turns the process's stop reasons into the errors with which the node stops.
  */
 
 import {
   type AdmissionMessage,
   admissionMessageCodec,
-  type Charter,
+  type ClusterIdentity,
   NO_ORIGIN,
   type Origin,
-  type Standing,
-  type Verdict,
+  type AdmissionStatus,
+  type StopReason,
 } from "@quorate/consensus/admission";
 import type { Logger } from "@quorate/net/logging";
 import { diskError, type Wal } from "@quorate/storage";
@@ -30,19 +30,16 @@ import {
   setAsideIfRejected,
   unmark,
   writeOrigin,
-} from "./disk-standing.ts";
+} from "./marker-files.ts";
 import { checkFormerLogs, markHasPeers } from "./former-logs.ts";
-import { PageFile, readPage } from "./page-file.ts";
+import { AdmissionFile, readAdmissionState } from "./admission-file.ts";
 import type { PeerAddresses } from "./peer-addresses.ts";
 
 /** How often a node that belongs to no cluster looks for the file that `quorate init` writes. */
 const INIT_MS = 200;
 
 /** The parts of the node that the admission uses. */
-export interface Surroundings extends Pick<
-  AdmissionOptions,
-  "turn" | "warnings" | "groups" | "onStanding" | "onFatal"
-> {
+export interface Surroundings extends Pick<AdmissionOptions, "turn" | "warnings" | "groups" | "onStatus" | "onFatal"> {
   /** The random id of this start. */
   readonly run: string;
   readonly logger: Logger;
@@ -56,11 +53,11 @@ export class NodeAdmission {
   process: HostedAdmission | undefined;
   /** What a cluster would begin with if this directory founded one. {@link prepare} reads it. */
   origin: Origin = NO_ORIGIN;
-  /** The charter that {@link prepare} has found on the disk. */
-  storedCharter: Charter | undefined;
+  /** The cluster identity that {@link prepare} has found on the disk. */
+  storedIdentity: ClusterIdentity | undefined;
   private readonly options: NodeOptions;
   private readonly node: Surroundings;
-  private pageFile: PageFile | undefined;
+  private file: AdmissionFile | undefined;
   private watchingInit: NodeJS.Timeout | undefined;
   /** Ends the start's wait for the process's first output. */
   private wake = (): void => {};
@@ -74,20 +71,20 @@ export class NodeAdmission {
     this.node = node;
   }
 
-  /** Whether the disk is outdated, retired or damaged. Only the admission process then takes part in the cluster. */
-  get abstains(): boolean {
-    const { type } = this.process?.standing?.verdict ?? {};
-    return this.damage !== undefined || type === "outdated" || type === "retired";
+  /** Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in the cluster. */
+  get isQuarantined(): boolean {
+    const { type } = this.process?.status?.stopReason ?? {};
+    return this.damage !== undefined || type === "outdated" || type === "clusterReplaced";
   }
 
-  /** Whether the disk is retired but undamaged, so that its groups may replay their logs for a backup. */
+  /** Whether the disk's cluster was replaced but the disk is undamaged, so that its groups may replay their logs for a backup. */
   get mayReplay(): boolean {
-    return this.damage === undefined && this.verdict?.type === "retired";
+    return this.damage === undefined && this.stopReason?.type === "clusterReplaced";
   }
 
   /** Returns the reason why a group may not run on this node, or "" if it may. */
   faultOf(group: number): string {
-    return this.process?.faultOf(group, this.damage?.type === "page") ?? "";
+    return this.process?.faultOf(group, this.damage?.type === "admissionFiles") ?? "";
   }
 
   /**
@@ -96,16 +93,16 @@ export class NodeAdmission {
    */
   async prepare(): Promise<void> {
     const { logger } = this.node;
-    const { dataDir, terms = "" } = this.options;
+    const { dataDir, foundingSettings = "" } = this.options;
     const aside = this.mayRejoin ? await setAsideIfRejected(dataDir) : undefined;
     if (aside !== undefined) logger.warn(`the rejected data was moved to ${aside}`);
-    this.storedCharter = readPage(dataDir)?.charter;
-    this.origin = { ...NO_ORIGIN, ...readOrigin(dataDir), terms };
+    this.storedIdentity = readAdmissionState(dataDir)?.cluster;
+    this.origin = { ...NO_ORIGIN, ...readOrigin(dataDir), settings: foundingSettings };
     this.hasFormerLog = await checkFormerLogs(this.options, logger);
   }
 
-  /** Takes no part with a damaged disk, but keeps its data. @throws HostError if the node cannot rejoin. */
-  abstain(damage: Damage | undefined): void {
+  /** Quarantines a damaged disk, which takes no part but keeps its data. @throws HostError if the node cannot rejoin. */
+  quarantine(damage: Damage | undefined): void {
     if (damage === undefined) return;
     checkRejoin(damage, this.mayRejoin, this.options.isIndependent);
     this.damage = damage;
@@ -115,8 +112,8 @@ export class NodeAdmission {
   /**
    * Starts the process, and resolves once it has recorded this start, or {@link stop} was called.
    * @param storedGroups - The groups that have records in the log.
-   * @param origin - The origin of a first state that is not in the directory yet. Default: that of the directory.
-   * @throws StorageError if the page cannot be written.
+   * @param origin - The origin of an initial state that is not in the directory yet. Default: that of the directory.
+   * @throws StorageError if the persistent state cannot be written.
    */
   async start(transport: Transport, storedGroups: readonly number[], origin: Origin = this.origin): Promise<void> {
     const { node } = this;
@@ -125,21 +122,21 @@ export class NodeAdmission {
     // This mends a copy of the file that is damaged, and otherwise changes nothing.
     if (this.origin.state !== "") writeOrigin(dataDir, this.origin);
     let firstError: unknown;
-    const pageFile = new PageFile(dataDir, {
+    const file = new AdmissionFile(dataDir, {
       onDurable: (place) => process.hosted.onDurable(place),
       onError: (error) => {
         node.warnings.warn(name, `cannot save what it knows about the members' disks: ${String(error)}`);
-        if (process.standing === undefined) firstError = error;
+        if (process.status === undefined) firstError = error;
         this.wake();
       },
-      // A later start must not find the new disk's page beside the old disk's log.
-      isVolatile: this.damage?.type === "page",
+      // A later start must not find the new disk's persistent state beside the old disk's log.
+      isVolatile: this.damage?.type === "admissionFiles",
     });
     const process: HostedAdmission = new HostedAdmission({
       ...node,
       self: name,
       config: this.configOf(storedGroups, origin),
-      log: pageFile,
+      log: file,
       transport: {
         send: (to, _id, _codec, sent) => {
           // The cast is safe because only the admission process uses this transport.
@@ -149,10 +146,10 @@ export class NodeAdmission {
       },
       contacts: () => node.addresses.contacts,
       position: () => this.position,
-      onStanding: (standing) => this.onStanding(standing),
+      onStatus: (status) => this.onStatus(status),
     });
-    [this.process, this.pageFile] = [process, pageFile];
-    if (pageFile.stored !== undefined) process.hosted.recover(pageFile.stored);
+    [this.process, this.file] = [process, file];
+    if (file.stored !== undefined) process.hosted.recover(file.stored);
     transport.register(ADMISSION, process.hosted);
     const lookForInit = (): void => void (isMarkedFounder(dataDir) && process.tell({ type: "init" }));
     this.watchingInit = setInterval(lookForInit, INIT_MS).unref();
@@ -169,20 +166,20 @@ export class NodeAdmission {
    * next start may set the data aside, it marks the directory for that.
    */
   conclude(): HostError | undefined {
-    const { verdict } = this;
+    const { stopReason } = this;
     const { name, dataDir, isUnused } = this.options;
-    if (verdict === undefined || verdict.type === "retired") return undefined;
-    if (!this.mayRejoin) return errorOf(verdict, name, REJOIN);
-    if (verdict.type === "outdated") return undefined;
-    if (verdict.type === "replaced") {
+    if (stopReason === undefined || stopReason.type === "clusterReplaced") return undefined;
+    if (!this.mayRejoin) return errorOf(stopReason, name, REJOIN);
+    if (stopReason.type === "outdated") return undefined;
+    if (stopReason.type === "diskReplaced") {
       const reason = hasDiverged(dataDir) ? DIVERGED : "it was outdated, and the cluster has gone on without it";
       return rejectDirectory(dataDir, this.damage?.finding ?? reason);
     }
-    if (verdict.type === "superseded" && (!this.process!.standing!.hasServed || isUnused?.() === true)) {
-      const reason = `it has founded a cluster that nobody has used, but ${verdict.peer} belongs to an older one. ${OWN_TOKEN}`;
+    if (stopReason.type === "secondCluster" && (!this.process!.status!.hasServed || isUnused?.() === true)) {
+      const reason = `it has founded a cluster that nobody has used, but ${stopReason.peer} belongs to an older one. ${OWN_TOKEN}`;
       return rejectDirectory(dataDir, reason);
     }
-    return errorOf(verdict, name, REJOIN);
+    return errorOf(stopReason, name, REJOIN);
   }
 
   stop(): void {
@@ -191,9 +188,9 @@ export class NodeAdmission {
     this.wake();
   }
 
-  /** Waits until the last page is on the disk. */
+  /** Waits until the last persistent state is on the disk. */
   async close(): Promise<void> {
-    await this.pageFile?.close();
+    await this.file?.close();
   }
 
   /**
@@ -209,23 +206,23 @@ export class NodeAdmission {
   }
 
   /**
-   * Why the node cannot go on with its disk. A disk without a page goes by a new id, under which it runs no group. Once
+   * Why the node cannot go on with its disk. A disk without a persistent state gets a new id, under which it runs no group. Once
    * all groups have committed that id, they have gone on without the disk's own.
    */
-  private get verdict(): Verdict | undefined {
-    const { verdict, groups = [] } = this.process?.standing ?? {};
-    const isReplaced = this.damage?.type === "page" && groups.length === this.node.groups().length;
-    return isReplaced ? { type: "replaced" } : verdict;
+  private get stopReason(): StopReason | undefined {
+    const { stopReason, groups = [] } = this.process?.status ?? {};
+    const isReplaced = this.damage?.type === "admissionFiles" && groups.length === this.node.groups().length;
+    return isReplaced ? { type: "diskReplaced" } : stopReason;
   }
 
   private configOf(storedGroups: readonly number[], origin: Origin): AdmissionOptions["config"] {
     const { options } = this;
     const { run, addresses } = this.node;
-    const { name, dataDir, seed = "", resumesUnasked = false, founding = "all" } = options;
+    const { name, dataDir, clusterToken = "", resumesUnasked = false, founding = "all" } = options;
     const founders = (options.founders ?? [...options.members.keys()]).toSorted();
     return {
       run,
-      seed,
+      clusterToken,
       contacts: addresses.configured,
       address: addresses.own,
       mayTunnel: options.mayTunnel,
@@ -234,7 +231,7 @@ export class NodeAdmission {
       founding: founding === "init" && storedGroups.length > 0 ? "majority" : founding,
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
-      // A damaged disk runs no group, so its first state does not matter.
+      // A damaged disk runs no group, so its initial state does not matter.
       origin: this.damage === undefined ? origin : NO_ORIGIN,
       resumesUnasked,
       storedGroups,
@@ -243,15 +240,15 @@ export class NodeAdmission {
     };
   }
 
-  private onStanding(standing: Standing): void {
+  private onStatus(status: AdmissionStatus): void {
     const { options, node } = this;
     this.wake();
-    if (standing.charter !== undefined && this.watchingInit !== undefined) {
+    if (status.cluster !== undefined && this.watchingInit !== undefined) {
       clearInterval(this.watchingInit);
       this.watchingInit = undefined;
       if (options.isIndependent !== true) unmark(options.dataDir);
     }
-    if (standing.met.length > 0 && node.wal() !== undefined) markHasPeers(options);
-    node.onStanding(standing);
+    if (status.met.length > 0 && node.wal() !== undefined) markHasPeers(options);
+    node.onStatus(status);
   }
 }

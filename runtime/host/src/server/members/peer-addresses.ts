@@ -1,6 +1,6 @@
 /** Knows where the other members are: from the log, from the node's settings, or from what peers have reported. */
 
-import type { Contact, PeerStanding } from "@quorate/consensus/admission";
+import type { Contact, PeerStatus } from "@quorate/consensus/admission";
 import type { NodeId } from "@quorate/kernel";
 import { type Address, formatAddress, parseAddress } from "@quorate/net";
 
@@ -14,7 +14,7 @@ export interface PeerAddressesOptions {
   readonly configured: ReadonlyMap<NodeId, Address>;
   readonly ports: ReadonlyMap<NodeId, Ports>;
   /** Returns the addresses that the admission process has heard of for a node. */
-  readonly reported: (member: NodeId) => Pick<PeerStanding, "address" | "latestAddress"> | undefined;
+  readonly reported: (member: NodeId) => Pick<PeerStatus, "address" | "latestAddress"> | undefined;
   /** Overrides a member's address: see `addressOf` in `NodeOptions`. */
   readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
 }

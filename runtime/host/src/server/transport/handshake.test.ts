@@ -6,12 +6,12 @@ import fc from "fast-check";
 
 import { answerCodec, type Hello, helloCodec, judge, MAGIC, NEWEST_VERSION, OLDEST_VERSION } from "./handshake.ts";
 
-const own = { node: "n1", seed: "s", run: "r1" };
+const own = { node: "n1", clusterToken: "s", run: "r1" };
 const hello: Hello = {
   magic: MAGIC,
   oldest: OLDEST_VERSION,
   newest: NEWEST_VERSION,
-  identity: { node: "n2", seed: "s", run: "r2" },
+  identity: { node: "n2", clusterToken: "s", run: "r2" },
   to: "n1",
   settings: [],
 };
@@ -52,18 +52,18 @@ test("only another value of a fixed setting is rejected", () => {
   assert.equal(answerTo({ settings: [{ ...LIMIT, value: "9" }] }), undefined);
 });
 
-test("a node that has reached a stranger is never given a reason to stop", () => {
-  for (const astray of [{ to: "n7" }, { identity: { ...hello.identity, seed: "other" } }]) {
+test("a node that has reached a foreign node is never given a reason to stop", () => {
+  for (const astray of [{ to: "n7" }, { identity: { ...hello.identity, clusterToken: "other" } }]) {
     assert.equal(answerTo({ ...astray, settings: [{ ...CHAIN_ID, value: "5" }] }), undefined);
-    assert.equal(answerTo({ ...astray, oldest: 99, newest: 99 })?.reason, "stranger");
-    assert.equal(answerTo(astray, "it is not issued to n2")?.reason, "stranger");
+    assert.equal(answerTo({ ...astray, oldest: 99, newest: 99 })?.reason, "wrongNode");
+    assert.equal(answerTo(astray, "it is not issued to n2")?.reason, "wrongNode");
   }
   assert.equal(answerTo({}, "it is not issued to n2")?.reason, "certificate");
 });
 
 test("handshakes are decoded to themselves, and malformed ones are rejected", () => {
   assert.deepEqual(decode(helloCodec, encode(helloCodec, hello)), hello);
-  const refused = { type: "refused", reason: "stranger", text: "no" } as const;
+  const refused = { type: "refused", reason: "wrongNode", text: "no" } as const;
   assert.deepEqual(decode(answerCodec, encode(answerCodec, refused)), refused);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {

@@ -21,7 +21,7 @@ export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeA
 export interface Identity {
   readonly node: NodeId;
   /** The operator's name or token for the cluster. */
-  readonly seed: string;
+  readonly clusterToken: string;
   /** The random id of the node's present start. */
   readonly run: string;
 }
@@ -36,8 +36,8 @@ export interface Hello {
   readonly settings: readonly SharedSetting[];
 }
 
-/** `stranger` replaces the other reasons if the dialler has reached a node that is not the member that it wanted. */
-const REFUSALS = ["version", "stranger", "certificate", "settings"] as const;
+/** `wrongNode` replaces the other reasons if the dialler has reached a node that is not the member that it wanted. */
+const REFUSALS = ["version", "wrongNode", "certificate", "settings"] as const;
 
 export type Answer =
   | {
@@ -57,7 +57,7 @@ export const REPORT_BYTES: number = 1 << 20;
 /** Timeout for a connection, handshake included. */
 export const HANDSHAKE_MS = 5000;
 
-const identityCodec = struct<Identity>({ node: text, seed: text, run: text });
+const identityCodec = struct<Identity>({ node: text, clusterToken: text, run: text });
 
 /** The start of a hello. Its layout must stay the same in all later protocol versions. */
 const greetingCodec = struct<Omit<Hello, "settings">>({
@@ -100,9 +100,9 @@ export function judge(
   const refusal = refusalOf(hello, own, settings, certificateFault);
   if (refusal === undefined) return undefined;
   // If the dialler has reached the wrong node, any other mismatch is beside the point.
-  if (hello.to !== own.node) return refuse("stranger", `this is ${own.node}, not ${hello.to}: check the addresses`);
-  if (hello.identity.seed === own.seed) return refusal;
-  return refuse("stranger", `${hello.identity.node} does not belong to the cluster of ${own.node}`);
+  if (hello.to !== own.node) return refuse("wrongNode", `this is ${own.node}, not ${hello.to}: check the addresses`);
+  if (hello.identity.clusterToken === own.clusterToken) return refusal;
+  return refuse("wrongNode", `${hello.identity.node} does not belong to the cluster of ${own.node}`);
 }
 
 function refusalOf(
@@ -111,15 +111,15 @@ function refusalOf(
   settings: readonly SharedSetting[],
   certificateFault: string | undefined,
 ): Refused | undefined {
-  const { node, seed } = hello.identity;
+  const { node, clusterToken } = hello.identity;
   if (certificateFault !== undefined) return refuse("certificate", certificateFault);
   if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
     const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
     const remedy = "stop all members and start them with the same release";
     return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
-  // A stranger's settings are its own business, and its admission process may still have something to tell.
-  if (hello.to !== own.node || seed !== own.seed) return undefined;
+  // A foreign node's settings are its own business, and its admission process may still have something to tell.
+  if (hello.to !== own.node || clusterToken !== own.clusterToken) return undefined;
   const [difference] = differencesOf([own.node, settings.filter(({ isFixed }) => isFixed)], [node, hello.settings]);
   if (difference === undefined) return undefined;
   return refuse(

@@ -114,7 +114,7 @@ const LAST_RETRY_MS = 1000;
  */
 const ABSENT_RETRY_MS = 100;
 /**
- * How often a connection to a stranger or an outdated copy is made anew. The next one may reach the member, because DNS
+ * How often a connection to a foreign node or an outdated copy is made anew. The next one may reach the member, because DNS
  * has changed or because it goes to the member's other address.
  */
 const UNWANTED_MS = 2000;
@@ -405,7 +405,7 @@ export class Link {
     if (answer.type === "refused") {
       this.retryMs = LAST_RETRY_MS;
       this.wasTurnedDown = true;
-      if (answer.reason !== "stranger") this.explain(`it rejects this node: ${answer.text}`);
+      if (answer.reason !== "wrongNode") this.explain(`it rejects this node: ${answer.text}`);
       else this.explain(`another node answers at ${socket.remoteAddress ?? "its address"}: ${answer.text}`, true);
       this.options.onRefused(answer);
       socket.destroy();

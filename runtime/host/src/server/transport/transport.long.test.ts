@@ -33,7 +33,7 @@ class End {
     this.peers = peers;
     this.transport = new Transport({
       tls,
-      identity: { node, seed: "c", run },
+      identity: { node, clusterToken: "c", run },
       settings: () => [],
       listen: LOOPBACK,
       addressesOf: (peer) => [peers.get(peer) ?? []].flat(),

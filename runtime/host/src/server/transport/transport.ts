@@ -14,7 +14,7 @@
 import net from "node:net";
 import tls from "node:tls";
 
-import { givenName, type PeerStanding } from "@quorate/consensus/admission";
+import { givenName, type PeerStatus } from "@quorate/consensus/admission";
 import { type Codec, decode, MalformedInput, type NodeId, Reader, uint, Writer } from "@quorate/kernel";
 import {
   type Address,
@@ -61,7 +61,7 @@ export interface Receiver {
 }
 
 /** Says with which run of a peer the processes may exchange messages. */
-type Gate = Pick<PeerStanding, "run" | "isOpen"> & Partial<Pick<PeerStanding, "objection">>;
+type Gate = Pick<PeerStatus, "run" | "isOpen"> & Partial<Pick<PeerStatus, "mismatch">>;
 
 /** A connection that another node has dialled, after its handshake. */
 interface Inbound extends Identity {
@@ -312,7 +312,7 @@ export class Transport {
       own,
       settings,
       login: () => this.login,
-      isUnwanted: () => gateOf(peer)?.objection !== undefined,
+      isUnwanted: () => gateOf(peer)?.mismatch !== undefined,
       isOpenTo: (run) => gateOf(peer)?.isOpen === true && gateOf(peer)?.run === run,
       turn,
       warnings,
@@ -404,7 +404,7 @@ export class Transport {
     this.review(inbound);
     // The first receipt tells the dialler how many of the bytes belong to the handshake.
     connection.send(framed(uint, connection.readBytes, RECEIPT));
-    // The node has probably just started, and is believed only once it has answered at its address.
+    // The node has probably just started, and is verified only once it has answered at its address.
     this.known.get(node)?.retryNow();
     return inbound;
   }

@@ -115,12 +115,12 @@ test("a new cluster begins with the values of a stopped node, and a closed group
   await former.node.stop();
   const survivor = await readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
   await writeMember(
-    { name: "n1", dataDir, founders: ["n1"], seed: "b", origin: { state: "first", replaces: [] } },
+    { name: "n1", dataDir, founders: ["n1"], clusterToken: "b", origin: { state: "first", replaces: [] } },
     survivor.groups,
   );
   await survivor.close();
   assert.ok(fs.statSync(databases(dataDir)[0]!).size > 80 * VALUE_BYTES);
-  const member = await started(t, dataDir, { seed: "b" });
+  const member = await started(t, dataDir, { clusterToken: "b" });
   await assertWrites(member, 99, 80);
   await member.node.closeGroup(1);
   await until(() => databases(dataDir).length === 0);

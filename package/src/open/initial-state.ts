@@ -2,7 +2,7 @@
 
 import { QuorateError, waitFor } from "@quorate/calls";
 import { type EngineName, firstSnapshot } from "@quorate/consensus";
-import type { FirstState } from "@quorate/host/portable";
+import type { InitialState } from "@quorate/host/portable";
 
 import type { Applier } from "./applier.ts";
 import { readBackup } from "./backup-format.ts";
@@ -13,12 +13,12 @@ import { OutgoingSnapshot } from "./snapshots.ts";
  * Reads a backup into a spool, and checks it. Neither the log nor the machine is changed.
  * @throws QuorateError `refused` if the machine has data, or if the backup is damaged or needs later code; `cancelled`.
  */
-export async function loadFirstState(
+export async function loadInitialState(
   restoreFrom: () => Chunks | Promise<Chunks>,
   applier: Applier,
   engine: EngineName,
   signal: AbortSignal | undefined,
-): Promise<FirstState> {
+): Promise<InitialState> {
   if (applier.position > 0) {
     const reason = `the machine is at position ${applier.position}, and a restore never replaces data: move the machine's data away, or leave out \`restoreFrom\``;
     throw new QuorateError("refused", reason);
@@ -37,9 +37,9 @@ export async function loadFirstState(
   snapshot.complete({ committed: position + commands, position, version, commands }, spool);
   // The cluster begins with the version of this code, which may no longer have the rules of an old backup's version. Each
   // founder writes that version and the engine into its own log, so the founders must agree on both.
-  const terms = `version ${applier.version} of the machine on ${engine}`;
+  const settings = `version ${applier.version} of the machine on ${engine}`;
   return {
-    origin: { state: `${position}-${spool.length}-${checksum.toString(16)}`, replaces, terms },
+    origin: { state: `${position}-${spool.length}-${checksum.toString(16)}`, replaces, settings },
     engine,
     pieces: firstSnapshot(applier.version, snapshot),
     close: () => snapshot.close(),

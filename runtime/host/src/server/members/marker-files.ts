@@ -5,7 +5,7 @@
  *     JOINS         The directory is meant for a cluster that exists, so it must not found one.
  *     INDEPENDENT   The node belongs to no cluster but its own. It leaves INIT to its service, such as a consortium's chain.
  *     REJECTED      The cluster has gone on without this directory. The file contains the reason.
- *     origin.json   The first state that a restore, a recovery or a conversion has written, and the clusters that it replaces.
+ *     origin.json   The initial state that a restore, a recovery or a conversion has written, and the clusters that it replaces.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  *
  * The node deletes the first two as soon as it belongs to a cluster, unless it is independent.
@@ -26,7 +26,7 @@ import {
 } from "@quorate/storage";
 
 import { HostError } from "../../core/errors.ts";
-import { readPage } from "./page-file.ts";
+import { readAdmissionState } from "./admission-file.ts";
 
 const JOINS = "JOINS";
 const INDEPENDENT = "INDEPENDENT";
@@ -56,7 +56,7 @@ export function unmarkFounder(dataDir: string): void {
 }
 
 /** The part of a cluster's origin that comes with its data. */
-export type DataOrigin = Omit<Origin, "terms">;
+export type DataOrigin = Omit<Origin, "settings">;
 
 export function writeOrigin(dataDir: string, { state, replaces }: DataOrigin): void {
   writeSmallFile(path.join(dataDir, ORIGIN), { state, replaces });
@@ -111,10 +111,10 @@ export function rejectionOf(dataDir: string): string | undefined {
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
 }
 
-/** Whether a directory's log has diverged from its leader's. Such a disk names itself as its ban's witness (admission-A5). */
+/** Whether a directory's log has diverged from its leader's. Such a disk names itself as the `peer` of its quarantine (admission-A5). */
 export function hasDiverged(dataDir: string): boolean {
-  const page = readPage(dataDir);
-  return page?.ban?.type === "outdated" && page.ban.peer === page.name;
+  const state = readAdmissionState(dataDir);
+  return state?.quarantine?.type === "outdated" && state.quarantine.peer === state.name;
 }
 
 /** Returns the time of day, in milliseconds, at which data with writes that the cluster has lost was last set aside here. */

@@ -1,6 +1,6 @@
 /**
- * Answers questions about the rosters, which say which disks each group has committed as its members. The groups of a
- * node change one after the other, so their rosters can differ for a while.
+ * Answers questions about the memberships, which say which disks each group has committed as its members. The groups of a
+ * node change one after the other, so their memberships can differ for a while.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -9,23 +9,28 @@ import type { Configuration } from "../log/entry.ts";
 import { initialConfiguration, type MembershipChange, traitsOf } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { generationOf, listedId, nameOf, tagOf } from "./disk-ids.ts";
-import type { Charter, Knowledge, Report, Roster } from "./vocabulary.ts";
+import type { ClusterIdentity, Knowledge, Report, GroupMembership } from "./vocabulary.ts";
 
-/** Merges rosters. For each group, the one with the later configuration stays, and a certain one beats a proposal. */
-export function mergedRosters(own: readonly Roster[], others: readonly Roster[]): readonly Roster[] {
-  const rankOf = (roster: Roster | undefined): number => (roster ? roster.index + Number(roster.isCertain) : -1);
-  const latest = new Map(own.map((roster) => [roster.group, roster]));
-  for (const roster of others) if (rankOf(roster) > rankOf(latest.get(roster.group))) latest.set(roster.group, roster);
+/** Merges memberships. For each group, the one with the later configuration stays, and an agreed one beats a proposal. */
+export function mergedMemberships(
+  own: readonly GroupMembership[],
+  others: readonly GroupMembership[],
+): readonly GroupMembership[] {
+  const rankOf = (membership: GroupMembership | undefined): number =>
+    membership ? membership.index + Number(membership.isAgreed) : -1;
+  const latest = new Map(own.map((membership) => [membership.group, membership]));
+  for (const membership of others)
+    if (rankOf(membership) > rankOf(latest.get(membership.group))) latest.set(membership.group, membership);
   return [...latest.values()].toSorted((a, b) => a.group - b.group);
 }
 
-/** Returns the roster of a group that begins with these members. */
-export function firstRoster(group: number, initial: Configuration, isCertain: boolean = true): Roster {
-  return { group, initial, configuration: initial, index: 0, isCertain };
+/** Returns the membership of a group that begins with these members. */
+export function firstMembership(group: number, initial: Configuration, isAgreed: boolean = true): GroupMembership {
+  return { group, initial, configuration: initial, index: 0, isAgreed };
 }
 
 /** Returns the configuration with which the founders' groups begin. */
-export function foundingConfiguration({ founders }: Charter): Configuration {
+export function foundingConfiguration({ founders }: ClusterIdentity): Configuration {
   return initialConfiguration({ voters: founders });
 }
 
@@ -34,14 +39,14 @@ export function foundingConfiguration({ founders }: Charter): Configuration {
  * kept up to date, so only the `running` groups count, if there are any.
  */
 export function configurationsOf(
-  { charter, rosters: all }: Pick<Knowledge, "charter" | "rosters">,
+  { cluster, memberships: all }: Pick<Knowledge, "cluster" | "memberships">,
   running: readonly number[] = [],
 ): readonly Configuration[] {
-  if (charter === undefined) return [];
-  const rosters = all.filter(({ isCertain }) => isCertain);
-  if (rosters.length === 0) return [foundingConfiguration(charter)];
-  const current = rosters.filter(({ group }) => running.includes(group));
-  return (current.length > 0 ? current : rosters).map(({ configuration }) => configuration);
+  if (cluster === undefined) return [];
+  const memberships = all.filter(({ isAgreed }) => isAgreed);
+  if (memberships.length === 0) return [foundingConfiguration(cluster)];
+  const current = memberships.filter(({ group }) => running.includes(group));
+  return (current.length > 0 ? current : memberships).map(({ configuration }) => configuration);
 }
 
 /** Returns the ids under which configurations list a member. */
@@ -56,7 +61,7 @@ export function hasLeft(configurations: readonly Configuration[], name: NodeId):
 }
 
 /** Whether a disk has ever had this id, or a disk of the same member an earlier one. */
-export function hasHadDisk({ disks }: Charter, id: NodeId): boolean {
+export function hasHadDisk({ disks }: ClusterIdentity, id: NodeId): boolean {
   return tagOf(id) !== "" || disks.some(({ name }) => name === id);
 }
 

@@ -1,7 +1,7 @@
 /**
- * Stores the admission process's only record, its page, in a data directory.
+ * Stores the admission process's only record, its persistent state, in a data directory.
  *
- * The page lies outside the write-ahead log, so that a node whose log is damaged still knows which disk it is, and so
+ * That state lies outside the write-ahead log, so that a node whose log is damaged still knows which disk it is, and so
  * that commands can read it while the node runs. There are two copies, so that damage to one of them costs nothing.
  */
 
@@ -9,30 +9,30 @@ import { close, fsync, open, rename, writeFile } from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 
-import { type Page, pageCodec } from "@quorate/consensus/admission";
+import { type PersistentState, persistentStateCodec } from "@quorate/consensus/admission";
 import { crc32c, decode } from "@quorate/kernel";
 import { pause } from "@quorate/calls";
 import { nodeDisk, readOrEmpty } from "@quorate/storage";
 
 import type { SharedLog } from "../../core/driver.ts";
 
-export const PAGE_FILES: readonly string[] = ["admission.1", "admission.2"];
+export const ADMISSION_FILES: readonly string[] = ["admission.1", "admission.2"];
 /** A file begins with the checksum of its other bytes, and a number that increases with each write. */
 const HEADER_BYTES = 4 + 6;
 const RETRY_MS = 1000;
 
-/** Reads the page of a data directory, which may be in use. Returns undefined if no intact copy exists. */
-export function readPage(dataDir: string): Page | undefined {
+/** Reads the persistent state of a data directory, which may be in use. Returns undefined if no intact copy exists. */
+export function readAdmissionState(dataDir: string): PersistentState | undefined {
   const latest = readLatest(dataDir);
   try {
-    return latest && decode(pageCodec, latest.record);
+    return latest && decode(persistentStateCodec, latest.record);
   } catch {
-    // The checksum is right, so another release has written the page. Opening the directory says so.
+    // The checksum is right, so another release has written the persistent state. Opening the directory says so.
     return undefined;
   }
 }
 
-interface PageFileOptions {
+interface AdmissionFileOptions {
   readonly onDurable: (place: number) => void;
   /** Called when a write has failed. The write is then repeated, because the disk may only be full. */
   readonly onError: (error: unknown) => void;
@@ -40,18 +40,18 @@ interface PageFileOptions {
   readonly isVolatile?: boolean;
 }
 
-export class PageFile implements SharedLog {
+export class AdmissionFile implements SharedLog {
   /** The record that the directory held when it was opened. */
   readonly stored: Uint8Array | undefined;
   private readonly dataDir: string;
-  private readonly options: PageFileOptions;
+  private readonly options: AdmissionFileOptions;
   private readonly closed = new AbortController();
   private record: Uint8Array = new Uint8Array();
   private appended: number;
   private written: number;
   private writing: Promise<void> | undefined;
 
-  constructor(dataDir: string, options: PageFileOptions) {
+  constructor(dataDir: string, options: AdmissionFileOptions) {
     const latest = readLatest(dataDir);
     this.stored = latest?.record;
     this.appended = this.written = latest?.place ?? 0;
@@ -80,7 +80,7 @@ export class PageFile implements SharedLog {
 
   private async write(): Promise<void> {
     const { dataDir, options, closed } = this;
-    const names = options.isVolatile === true ? [] : PAGE_FILES;
+    const names = options.isVolatile === true ? [] : ADMISSION_FILES;
     while (this.written < this.appended) {
       const place = this.appended;
       const content = Buffer.concat([Buffer.alloc(HEADER_BYTES), this.record]);
@@ -114,7 +114,7 @@ async function replace(file: string, content: Uint8Array): Promise<void> {
 }
 
 function readLatest(dataDir: string): { readonly place: number; readonly record: Uint8Array } | undefined {
-  const copies = PAGE_FILES.flatMap((name) => {
+  const copies = ADMISSION_FILES.flatMap((name) => {
     const content = readOrEmpty(path.join(dataDir, name));
     const isIntact = content.length > HEADER_BYTES && content.readUInt32LE() === crc32c(content.subarray(4)) >>> 0;
     return isIntact ? [{ place: content.readUIntLE(4, 6), record: content.subarray(HEADER_BYTES) }] : [];

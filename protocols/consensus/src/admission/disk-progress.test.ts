@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { type DiskState, hasLostData, type Lineage, restarted } from "./disk-state.ts";
+import { type DiskProgress, hasLostData, type RunHistory, restarted } from "./disk-progress.ts";
 
-const seen: DiskState = { directory: "d", starts: 3, start: "c", startedMs: 0, position: 70 };
+const seen: DiskProgress = { directory: "d", starts: 3, start: "c", startedMs: 0, position: 70 };
 
 /** Starts a disk again several times. Its first new start finds the log at `position`, and each run writes 100 records. */
-function after(disk: DiskState, position: number, times: number): Lineage {
-  let lineage: Lineage = { disk, earlier: [] };
+function after(disk: DiskProgress, position: number, times: number): RunHistory {
+  let lineage: RunHistory = { disk, earlier: [] };
   for (let i = 0; i < times; i++) lineage = restarted(lineage, `run ${i}`, position + 100 * i, 0);
   return lineage;
 }

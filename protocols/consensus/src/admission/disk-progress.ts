@@ -1,11 +1,11 @@
 /**
  * Describes how far a disk has been written. A disk cannot tell that it is an older copy of itself, so the other members
- * record its state, and compare it at each of its starts (admission-A5).
+ * record its progress, and compare it at each of its starts (admission-A5).
  */
 
 import { type Codec, type Fields, list, struct, text, uint } from "@quorate/kernel";
 
-export interface DiskState {
+export interface DiskProgress {
   /** A random id that the disk draws when it is first used. */
   readonly directory: string;
   /** How often a node has started from this disk. */
@@ -18,7 +18,7 @@ export interface DiskState {
   readonly position: number;
 }
 
-export const diskStateCodec: Codec<DiskState> = struct<DiskState>({
+export const diskProgressCodec: Codec<DiskProgress> = struct<DiskProgress>({
   directory: text,
   starts: uint,
   start: text,
@@ -29,20 +29,20 @@ export const diskStateCodec: Codec<DiskState> = struct<DiskState>({
 /** How many earlier runs a disk remembers. A run lasts from one start of the node to the next. */
 const REMEMBERED_RUNS = 32;
 
-/** The state of a disk at its latest start, together with its earlier runs. */
-export interface Lineage {
-  readonly disk: DiskState;
+/** The progress of a disk at its latest start, together with its earlier runs. */
+export interface RunHistory {
+  readonly disk: DiskProgress;
   /** The earlier runs, the latest first. `position` is the last position that the run left on this disk. */
-  readonly earlier: readonly Pick<DiskState, "start" | "position">[];
+  readonly earlier: readonly Pick<DiskProgress, "start" | "position">[];
 }
 
-export const lineageFields: Fields<Lineage> = {
-  disk: diskStateCodec,
+export const runHistoryFields: Fields<RunHistory> = {
+  disk: diskProgressCodec,
   earlier: list(struct({ start: text, position: uint })),
 };
 
-/** Returns a disk's lineage after one more start, which has the id `start` and finds the log at `position`. */
-export function restarted({ disk, earlier }: Lineage, start: string, position: number, wallMs: number): Lineage {
+/** Returns a disk's history after one more start, which has the id `start` and finds the log at `position`. */
+export function restarted({ disk, earlier }: RunHistory, start: string, position: number, wallMs: number): RunHistory {
   const startedMs = Math.max(wallMs, disk.startedMs + 1);
   return {
     disk: { directory: disk.directory, starts: disk.starts + 1, start, startedMs, position },
@@ -57,7 +57,7 @@ export function restarted({ disk, earlier }: Lineage, start: string, position: n
  * again after a few restarts. So the disk's history must also contain the start that the other member has seen, and
  * that run must have written at least as far.
  */
-export function hasLostData({ disk, earlier }: Lineage, seen: DiskState): boolean {
+export function hasLostData({ disk, earlier }: RunHistory, seen: DiskProgress): boolean {
   if (disk.directory !== seen.directory || disk.starts < seen.starts) return true;
   if (disk.starts === seen.starts) return disk.start !== seen.start;
   const run = earlier[disk.starts - seen.starts - 1] ?? { start: seen.start, position: disk.position };
