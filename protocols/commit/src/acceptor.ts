@@ -26,10 +26,10 @@ interface Instances {
 const NOTHING: Accepted = { ballot: FIRST_BALLOT, prepared: [] };
 
 /**
- * A coordinator's low-water mark: all transactions of this epoch with a lower sequence number have ended on every node.
+ * A coordinator's low-water mark: all transactions of this incarnation with a lower sequence number have ended on every node.
  */
 interface Floor {
-  readonly epoch: number;
+  readonly incarnation: number;
   readonly sequence: number;
 }
 
@@ -70,20 +70,20 @@ export class Acceptor {
   }
 
   /**
-   * Forgets old transactions of the coordinator that began `tx`: those of the same epoch with a sequence number below
+   * Forgets old transactions of the coordinator that began `tx`: those of the same incarnation with a sequence number below
    * `floor`. Returns true if `tx` shows that the coordinator has restarted. Its earlier transactions are then {@link
    * orphans}.
    */
   raiseFloor(tx: TxId, floor: number): boolean {
-    const { coordinator, epoch } = parseTxId(tx)!;
+    const { coordinator, incarnation } = parseTxId(tx)!;
     const known = this.floors.get(coordinator);
-    if (known !== undefined && known.epoch > epoch) return false;
-    if (known !== undefined && known.epoch === epoch && known.sequence >= floor) return false;
-    this.floors.set(coordinator, { epoch, sequence: floor });
+    if (known !== undefined && known.incarnation > incarnation) return false;
+    if (known !== undefined && known.incarnation === incarnation && known.sequence >= floor) return false;
+    this.floors.set(coordinator, { incarnation, sequence: floor });
     for (const other of this.transactions.keys()) {
       if (this.isBelowFloor(other)) this.transactions.delete(other);
     }
-    return known?.epoch !== epoch;
+    return known?.incarnation !== incarnation;
   }
 
   /**
@@ -91,14 +91,14 @@ export class Acceptor {
    * so it will never tell this acceptor that they have ended.
    */
   get orphans(): readonly TxId[] {
-    return [...this.transactions.keys()].filter((tx) => this.latestEpochOf(tx) !== undefined);
+    return [...this.transactions.keys()].filter((tx) => this.latestIncarnationOf(tx) !== undefined);
   }
 
-  /** Returns the coordinator's current epoch if it has restarted since it began `tx`, and otherwise undefined. */
-  latestEpochOf(tx: TxId): number | undefined {
-    const { coordinator, epoch } = parseTxId(tx)!;
-    const latest = this.floors.get(coordinator)?.epoch ?? epoch;
-    return latest > epoch ? latest : undefined;
+  /** Returns the coordinator's current incarnation if it has restarted since it began `tx`, and otherwise undefined. */
+  latestIncarnationOf(tx: TxId): number | undefined {
+    const { coordinator, incarnation } = parseTxId(tx)!;
+    const latest = this.floors.get(coordinator)?.incarnation ?? incarnation;
+    return latest > incarnation ? latest : undefined;
   }
 
   /**
@@ -108,7 +108,7 @@ export class Acceptor {
    */
   endedAt(tx: TxId, participant: NodeId): void {
     const instances = this.transactions.get(tx);
-    if (instances === undefined || this.latestEpochOf(tx) === undefined) return;
+    if (instances === undefined || this.latestIncarnationOf(tx) === undefined) return;
     instances.ended.add(participant);
     if (instances.participants.every((node) => instances.ended.has(node))) {
       this.transactions.delete(tx);
@@ -150,8 +150,8 @@ export class Acceptor {
   }
 
   private isBelowFloor(tx: TxId): boolean {
-    const { coordinator, epoch, sequence } = parseTxId(tx)!;
+    const { coordinator, incarnation, sequence } = parseTxId(tx)!;
     const floor = this.floors.get(coordinator);
-    return floor !== undefined && floor.epoch === epoch && sequence < floor.sequence;
+    return floor !== undefined && floor.incarnation === incarnation && sequence < floor.sequence;
   }
 }

@@ -69,8 +69,8 @@ export abstract class CommitNode implements AtomicCommit {
   }
 
   /** How many times this node has started. Transaction names contain it, so they are unique across restarts. */
-  protected get epoch(): number {
-    return this.names.epoch;
+  protected get incarnation(): number {
+    return this.names.incarnation;
   }
 
   /**
@@ -89,8 +89,8 @@ export abstract class CommitNode implements AtomicCommit {
 
   recover(record: Record): void {
     switch (record.type) {
-      case "epoch":
-        this.names.epoch = record.epoch;
+      case "incarnation":
+        this.names.incarnation = record.incarnation;
         return;
       case "decided":
         this.announcements.delete(record.tx);
@@ -113,8 +113,8 @@ export abstract class CommitNode implements AtomicCommit {
   }
 
   onStart(ctx: Ctx): void {
-    this.names.epoch++;
-    this.write(ctx, { type: "epoch", epoch: this.names.epoch });
+    this.names.incarnation++;
+    this.write(ctx, { type: "incarnation", incarnation: this.names.incarnation });
     for (const tx of this.announcements.keys()) ctx.setTimer(`resend:${tx}`, 0);
     for (const [tx, { state }] of this.branches) {
       if (isOutcome(state)) ctx.output({ type: "settle", tx, outcome: state });
@@ -129,7 +129,7 @@ export abstract class CommitNode implements AtomicCommit {
         if (this.names.size + this.polls.size >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
-        // The new transaction's name contains this node's restart count (`epoch`). The reply waits until that count is
+        // The new transaction's name contains this node's restart count (`incarnation`). The reply waits until that count is
         // on disk, because a crash could otherwise lead to the same name being issued twice (commit-C1).
         return ctx.reply(id, { type: "begun", tx: this.names.begin(ctx.self, ctx.now) });
       case "commit":
@@ -491,7 +491,7 @@ export abstract class CommitNode implements AtomicCommit {
 
   /** Returns the records for a checkpoint. Replaying them restores all state that must survive a restart. */
   protected image(): readonly Record[] {
-    const records: Record[] = [{ type: "epoch", epoch: this.names.epoch }, ...this.ended.image()];
+    const records: Record[] = [{ type: "incarnation", incarnation: this.names.incarnation }, ...this.ended.image()];
     for (const [tx, { state, participants }] of this.branches) {
       if (state === "aborted") records.push({ type: "refused", tx });
       // A commit that the resource has not applied yet is saved as `prepared`. After a restart, the participant asks

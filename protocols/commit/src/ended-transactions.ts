@@ -16,11 +16,11 @@ import { parseTxId, type TxName } from "./tx-id.ts";
 /** The transactions of one coordinator. */
 interface Memory {
   /**
-   * The highest restart count (epoch) that this node has seen from the coordinator. Records from earlier epochs are
+   * The highest restart count (incarnation) that this node has seen from the coordinator. Records from earlier incarnations are
    * removed.
    */
-  readonly epoch: number;
-  /** All transactions of this epoch with a lower sequence number have ended, and their records are removed. */
+  readonly incarnation: number;
+  /** All transactions of this incarnation with a lower sequence number have ended, and their records are removed. */
   floor: number;
   readonly fates: Map<TxId, Fate>;
 }
@@ -30,10 +30,10 @@ export class EndedTransactions {
 
   /** How a transaction ended here: "forgotten" if its record has been removed, and undefined if it has not ended. */
   fateOf(tx: TxId): Fate | "forgotten" | undefined {
-    const { coordinator, epoch, sequence } = parseTxId(tx)!;
+    const { coordinator, incarnation, sequence } = parseTxId(tx)!;
     const memory = this.memories.get(coordinator);
-    if (memory === undefined || memory.epoch < epoch) return undefined;
-    if (memory.epoch > epoch || sequence < memory.floor) return "forgotten";
+    if (memory === undefined || memory.incarnation < incarnation) return undefined;
+    if (memory.incarnation > incarnation || sequence < memory.floor) return "forgotten";
     return memory.fates.get(tx);
   }
 
@@ -56,21 +56,21 @@ export class EndedTransactions {
 
   /**
    * Returns the low-water mark (floor) of the coordinator that began `tx`, or 0 if none is known. All transactions from
-   * the same epoch as `tx` with a lower sequence number have ended.
+   * the same incarnation as `tx` with a lower sequence number have ended.
    */
   floorOf(tx: TxId): number {
-    const { coordinator, epoch } = parseTxId(tx)!;
+    const { coordinator, incarnation } = parseTxId(tx)!;
     const memory = this.memories.get(coordinator);
-    return memory?.epoch === epoch ? memory.floor : 0;
+    return memory?.incarnation === incarnation ? memory.floor : 0;
   }
 
-  recover({ coordinator, epoch, floor }: Extract<Record, { readonly type: "memory" }>): void {
-    this.memories.set(coordinator, { epoch, floor, fates: new Map() });
+  recover({ coordinator, incarnation, floor }: Extract<Record, { readonly type: "memory" }>): void {
+    this.memories.set(coordinator, { incarnation, floor, fates: new Map() });
   }
 
   image(): readonly Record[] {
-    const memories = [...this.memories].map(([coordinator, { epoch, floor }]): Record => {
-      return { type: "memory", coordinator, epoch, floor };
+    const memories = [...this.memories].map(([coordinator, { incarnation, floor }]): Record => {
+      return { type: "memory", coordinator, incarnation, floor };
     });
     const ended = [...this.entries()].map(([tx, fate]): Record => ({ type: "ended", tx, fate }));
     return [...memories, ...ended];
@@ -81,15 +81,15 @@ export class EndedTransactions {
   }
 
   /**
-   * Returns what this node remembers about a coordinator's transactions. A higher `epoch` than before means that the
-   * coordinator has restarted, so the old data is discarded. For a lower `epoch`, the result is undefined.
+   * Returns what this node remembers about a coordinator's transactions. A higher `incarnation` than before means that the
+   * coordinator has restarted, so the old data is discarded. For a lower `incarnation`, the result is undefined.
    */
-  private memoryOf({ coordinator, epoch }: TxName): Memory | undefined {
+  private memoryOf({ coordinator, incarnation }: TxName): Memory | undefined {
     const known = this.memories.get(coordinator);
-    if (known !== undefined && known.epoch >= epoch) {
-      return known.epoch === epoch ? known : undefined;
+    if (known !== undefined && known.incarnation >= incarnation) {
+      return known.incarnation === incarnation ? known : undefined;
     }
-    const memory = { epoch, floor: 0, fates: new Map<TxId, Fate>() };
+    const memory = { incarnation, floor: 0, fates: new Map<TxId, Fate>() };
     this.memories.set(coordinator, memory);
     return memory;
   }

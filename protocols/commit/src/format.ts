@@ -31,9 +31,9 @@ function valueText(value: unknown): string {
   return "leader" in value ? ballotText(value as Ballot) : `(${fieldsText(value, "")})`;
 }
 
-/** Formats a ballot as round, leader and epoch, such as `2.b.1`. The first ballot is `0`. */
-function ballotText({ round, epoch, leader }: Ballot): string {
-  return round === 0 ? "0" : `${round}.${leader}.${epoch}`;
+/** Formats a ballot as round, leader and incarnation, such as `2.b.1`. The first ballot is `0`. */
+function ballotText({ round, incarnation, leader }: Ballot): string {
+  return round === 0 ? "0" : `${round}.${leader}.${incarnation}`;
 }
 
 /** Pending work of a node, with its transactions: `prepared a.1.1 a.1.2; undecided a.1.3`. */

@@ -90,7 +90,7 @@ export class PaxosCommit extends CommitNode {
       case "phase2b":
         return this.onPhase2b(ctx, from, message);
       case "probe":
-        return this.onProbe(ctx, from, message.tx, message.epoch);
+        return this.onProbe(ctx, from, message.tx, message.incarnation);
       default:
         return super.onMessage(ctx, from, message);
     }
@@ -154,9 +154,9 @@ export class PaxosCommit extends CommitNode {
   /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */
   private takeOver(ctx: Ctx, tx: TxId, participants: readonly NodeId[]): void {
     const round = (this.leads.get(tx)?.highestRound ?? 0) + 1;
-    // The ballot includes this node's restart count (`epoch`), so it differs from all ballots before a restart. The
+    // The ballot includes this node's restart count (`incarnation`), so it differs from all ballots before a restart. The
     // count is on disk before the first message leaves (K4).
-    const ballot = Object.freeze({ round, epoch: this.epoch, leader: ctx.self });
+    const ballot = Object.freeze({ round, incarnation: this.incarnation, leader: ctx.self });
     this.lead(tx, participants, ballot);
     for (const node of this.acceptors) {
       ctx.send(node, { type: "phase1a", tx, participants, ballot });
@@ -259,7 +259,7 @@ export class PaxosCommit extends CommitNode {
     if (this.acceptor.promise(tx, participants, ballot)) {
       this.write(ctx, { type: "promised", tx, participants, ballot });
     }
-    if (this.acceptor.latestEpochOf(tx) !== undefined) this.probeLater(ctx, [tx]);
+    if (this.acceptor.latestIncarnationOf(tx) !== undefined) this.probeLater(ctx, [tx]);
     const known = this.acceptor.get(tx);
     if (known === undefined) return;
     ctx.send(from, { type: "phase1b", tx, ballot: known.promised, accepted: known.accepted });
@@ -274,7 +274,7 @@ export class PaxosCommit extends CommitNode {
     if (this.acceptor.raiseFloor(tx, floor)) this.probeLater(ctx, this.acceptor.orphans);
     const before = this.acceptor.get(tx)?.accepted;
     const accepted = this.acceptor.accept(tx, participants, { ballot, prepared });
-    if (this.acceptor.latestEpochOf(tx) !== undefined) this.probeLater(ctx, [tx]);
+    if (this.acceptor.latestIncarnationOf(tx) !== undefined) this.probeLater(ctx, [tx]);
     if (accepted === undefined) return;
     const isRepeated = before?.prepared.length === accepted.prepared.length && isSameBallot(before.ballot, ballot);
     if (!isRepeated) this.write(ctx, { type: "accepted", tx, participants, floor, ...accepted });
@@ -291,10 +291,10 @@ export class PaxosCommit extends CommitNode {
    * Normally the coordinator reports that, but it has restarted and no longer knows the transaction.
    */
   private probe(ctx: Ctx, tx: TxId): void {
-    const [instances, epoch] = [this.acceptor.get(tx), this.acceptor.latestEpochOf(tx)];
-    if (instances === undefined || epoch === undefined) return;
+    const [instances, incarnation] = [this.acceptor.get(tx), this.acceptor.latestIncarnationOf(tx)];
+    if (instances === undefined || incarnation === undefined) return;
     const waiting = instances.participants.filter((node) => !instances.ended.has(node));
-    for (const node of waiting) ctx.send(node, { type: "probe", tx, epoch });
+    for (const node of waiting) ctx.send(node, { type: "probe", tx, incarnation });
     this.probeLater(ctx, [tx]);
   }
 
@@ -303,10 +303,10 @@ export class PaxosCommit extends CommitNode {
     for (const tx of txs) ctx.setTimer(`probe:${tx}`, delayMs, delayMs);
   }
 
-  private onProbe(ctx: Ctx, from: NodeId, tx: TxId, epoch: number): void {
-    const { coordinator, epoch: own } = parseTxId(tx)!;
-    demand(epoch > own, "acceptors ask about transactions of earlier epochs");
-    this.ended.raiseFloor(txId({ coordinator, epoch, sequence: 0 }), 0);
+  private onProbe(ctx: Ctx, from: NodeId, tx: TxId, incarnation: number): void {
+    const { coordinator, incarnation: own } = parseTxId(tx)!;
+    demand(incarnation > own, "acceptors ask about transactions of earlier incarnations");
+    this.ended.raiseFloor(txId({ coordinator, incarnation, sequence: 0 }), 0);
     if (!this.branches.has(tx)) ctx.send(from, { type: "ack", tx });
   }
 

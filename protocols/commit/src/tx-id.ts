@@ -1,6 +1,6 @@
 /**
- * A transaction's name consists of its coordinator, the coordinator's epoch and a sequence number. Each start of a node
- * begins a new epoch, so no name is used twice. Databases and their drivers accept such names unchanged. (The
+ * A transaction's name consists of its coordinator, the coordinator's incarnation and a sequence number. Each start of a node
+ * begins a new incarnation, so no name is used twice. Databases and their drivers accept such names unchanged. (The
  * transaction manager has names of its own, in `ledger/names.ts`.)
  */
 
@@ -10,12 +10,12 @@ import type { TxId } from "./outcome.ts";
 
 export interface TxName {
   readonly coordinator: NodeId;
-  readonly epoch: number;
+  readonly incarnation: number;
   readonly sequence: number;
 }
 
-export function txId({ coordinator, epoch, sequence }: TxName): TxId {
-  return `${coordinator}.${epoch}.${sequence}`;
+export function txId({ coordinator, incarnation, sequence }: TxName): TxId {
+  return `${coordinator}.${incarnation}.${sequence}`;
 }
 
 /**
@@ -25,5 +25,5 @@ export function txId({ coordinator, epoch, sequence }: TxName): TxId {
 export function parseTxId(tx: TxId): TxName | undefined {
   const match = /^(.+)\.(\d{1,15})\.(\d{1,15})$/s.exec(tx);
   if (match === null) return undefined;
-  return { coordinator: match[1]!, epoch: Number(match[2]), sequence: Number(match[3]) };
+  return { coordinator: match[1]!, incarnation: Number(match[2]), sequence: Number(match[3]) };
 }

@@ -7,7 +7,7 @@ import { parseTxId, txId } from "./tx-id.ts";
 
 export class TxNames {
   /** Counts the starts of this node. */
-  epoch = 0;
+  incarnation = 0;
   private sequence = 0;
   /**
    * Start times of the open transactions, oldest first. A transaction is open until its client asks to commit or abort
@@ -20,7 +20,7 @@ export class TxNames {
   }
 
   begin(coordinator: NodeId, now: number): TxId {
-    const tx = txId({ coordinator, epoch: this.epoch, sequence: ++this.sequence });
+    const tx = txId({ coordinator, incarnation: this.incarnation, sequence: ++this.sequence });
     this.open.set(tx, now);
     return tx;
   }
@@ -46,8 +46,8 @@ export class TxNames {
   floor(undecided: Iterable<TxId>): number {
     let floor = this.sequence + 1;
     for (const tx of [...this.open.keys(), ...undecided]) {
-      const { epoch, sequence } = parseTxId(tx)!;
-      if (epoch === this.epoch) floor = Math.min(floor, sequence);
+      const { incarnation, sequence } = parseTxId(tx)!;
+      if (incarnation === this.incarnation) floor = Math.min(floor, sequence);
     }
     return floor;
   }

@@ -10,7 +10,7 @@ import type { Message, Record } from "./messages.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
 
 const tx = "c.1.42";
-const ballot = { round: 1, epoch: 2, leader: "a" };
+const ballot = { round: 1, incarnation: 2, leader: "a" };
 
 const MESSAGES: readonly Message[] = [
   { type: "prepare", tx, participants: ["a", "b"], floor: 7 },
@@ -25,16 +25,16 @@ const MESSAGES: readonly Message[] = [
   { type: "phase1b", tx, ballot, accepted: { ballot, prepared: ["a"] } },
   { type: "phase2a", tx, participants: ["a", "b"], floor: 7, ballot, prepared: ["a"] },
   { type: "phase2b", tx, ballot, prepared: [] },
-  { type: "probe", tx, epoch: 2 },
+  { type: "probe", tx, incarnation: 2 },
 ];
 
 const RECORDS: readonly Record[] = [
-  { type: "epoch", epoch: 3 },
+  { type: "incarnation", incarnation: 3 },
   { type: "prepared", tx, participants: ["a", "b"] },
   { type: "decided", tx, outcome: "committed", participants: ["a", "b"] },
   { type: "ended", tx, fate: "readOnly" },
   { type: "acknowledged", tx },
-  { type: "memory", coordinator: "c", epoch: 2, floor: 9 },
+  { type: "memory", coordinator: "c", incarnation: 2, floor: 9 },
   { type: "collecting", tx, participants: ["a"] },
   { type: "refused", tx },
   { type: "phaseTwo", tx, participants: ["a", "b"] },
@@ -66,7 +66,7 @@ test("malformed bytes are rejected", () => {
 });
 
 test("a transaction's name contains its coordinator, also if that has dots", () => {
-  const name = { coordinator: "eu.west.1", epoch: 2, sequence: 30 };
+  const name = { coordinator: "eu.west.1", incarnation: 2, sequence: 30 };
   assert.deepEqual(parseTxId(txId(name)), name);
   for (const wrong of ["", "c", "c.1", ".1.2", "c.1.x", "c.-1.2", `c.1.${"9".repeat(16)}`]) {
     assert.equal(parseTxId(wrong), undefined, wrong);

@@ -19,7 +19,7 @@ const TX: Codec<TxId> = {
 
 const OUTCOME = oneOf(["committed", "aborted"]);
 const PENDING = oneOf(["prepared", "preCommitted", "preAborted"]);
-const BALLOT = struct<Ballot>({ round: uint, epoch: uint, leader: text });
+const BALLOT = struct<Ballot>({ round: uint, incarnation: uint, leader: text });
 const ACCEPTED = { ballot: BALLOT, prepared: list(text) };
 
 export const messageCodec: Codec<Message> = union<Message>({
@@ -35,16 +35,16 @@ export const messageCodec: Codec<Message> = union<Message>({
   phase1b: [10, { tx: TX, ballot: BALLOT, accepted: struct<Accepted>(ACCEPTED) }],
   phase2a: [11, { tx: TX, participants: list(text), floor: uint, ...ACCEPTED }],
   phase2b: [12, { tx: TX, ...ACCEPTED }],
-  probe: [13, { tx: TX, epoch: uint }],
+  probe: [13, { tx: TX, incarnation: uint }],
 });
 
 export const recordCodec: Codec<Record> = union<Record>({
-  epoch: [1, { epoch: uint }],
+  incarnation: [1, { incarnation: uint }],
   prepared: [2, { tx: text, participants: list(text) }],
   decided: [3, { tx: text, outcome: OUTCOME, participants: list(text) }],
   ended: [4, { tx: text, fate: oneOf(["committed", "aborted", "readOnly"]) }],
   acknowledged: [5, { tx: text }],
-  memory: [6, { coordinator: text, epoch: uint, floor: uint }],
+  memory: [6, { coordinator: text, incarnation: uint, floor: uint }],
   collecting: [7, { tx: text, participants: list(text) }],
   refused: [8, { tx: text }],
   pending: [9, { tx: text, state: PENDING }],

@@ -71,7 +71,7 @@ const record: fc.Arbitrary<Record> = fc.oneof(
 );
 
 const checksum = fc.integer({ min: 0, max: 2 ** 32 - 1 });
-const transfer = { epoch: number, stream: number };
+const transfer = { incarnation: number, stream: number };
 const end = fc.option(plain<SnapshotEnd>({ meta, checksum }), { nil: undefined });
 const origin = fc.option(plain<TransferId>({ node: name, ...transfer }), { nil: undefined });
 
@@ -104,19 +104,19 @@ const answer: fc.Arbitrary<LeaderResponse> = fc.oneof(
 const replicaMessage: fc.Arbitrary<ReplicaMessage<RaftVocabulary>> = fc.oneof(
   tagged("log", { message }),
   tagged("forward", { batch: data }),
-  tagged("forwarded", { epoch: number, round: number, sequence: number }),
-  tagged("batchLost", { epoch: number, round: number }),
-  tagged("rollCall", { epoch: number, round: number }),
-  tagged("present", { epoch: number, round: number, isWorking: fc.boolean() }),
+  tagged("forwarded", { incarnation: number, round: number, sequence: number }),
+  tagged("batchLost", { incarnation: number, round: number }),
+  tagged("rollCall", { incarnation: number, round: number }),
+  tagged("present", { incarnation: number, round: number, isWorking: fc.boolean() }),
   tagged("turn", { stage: fc.constantFrom("none" as const, "due" as const, "pausing" as const), ticket: number }),
-  tagged("readIndex", { epoch: number, round: number }),
-  tagged("readAt", { epoch: number, round: number, index: number }),
+  tagged("readIndex", { incarnation: number, round: number }),
+  tagged("readAt", { incarnation: number, round: number, index: number }),
   tagged("piece", { ...transfer, index: number, requestSentAt: number, offset: number, data, end }),
   tagged("pieceRequest", { ...transfer, stored: number, from: number, to: number, sentAt: number }),
   tagged("transferEnded", { ...transfer, index: number }),
   tagged("sendSnapshot", { to: name, atLeast: number }),
-  tagged("leaderRequest", { epoch: number, number, request: leaderRequest }),
-  tagged("leaderResponse", { epoch: number, number, answer }),
+  tagged("leaderRequest", { incarnation: number, number, request: leaderRequest }),
+  tagged("leaderResponse", { incarnation: number, number, answer }),
   tagged("snapshotStatus", {
     to: name,
     state: fc.constantFrom("sending" as const, "done" as const, "failed" as const),
@@ -126,13 +126,13 @@ const replicaMessage: fc.Arbitrary<ReplicaMessage<RaftVocabulary>> = fc.oneof(
 
 const replicaRecord: fc.Arbitrary<ReplicaRecord<RaftVocabulary>> = fc.oneof(
   tagged("log", { record }),
-  tagged("boot", { epoch: number }),
+  tagged("boot", { incarnation: number }),
   tagged("piece", { first: flag, origin, data }),
 );
 
 const batch = plain<Batch>({
   client: name,
-  epoch: number,
+  incarnation: number,
   sequence: number,
   acknowledged: number,
   timeMs: number,

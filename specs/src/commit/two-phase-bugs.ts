@@ -102,7 +102,7 @@ export const twoPhaseBugs: readonly Planted<Partial<TwoPhaseConfig>, TwoPhaseCom
     "no transaction name is used twice (commit-C1)",
     ["commit-AC1"],
     CRASHES,
-    (config) => new SkipsRecord(config, "epoch"),
+    (config) => new SkipsRecord(config, "incarnation"),
   ),
   planted(
     "announces-before-durable",

@@ -17,10 +17,10 @@ export interface ReplicaMutant {
 }
 
 /**
- * Planted bug: does not count its restarts (epochs). Batches from before and after a restart therefore get the same
+ * Planted bug: does not count its restarts (incarnations). Batches from before and after a restart therefore get the same
  * numbers.
  */
-class RepeatsItsEpoch extends Replica<RaftVocabulary, number> {
+class RepeatsItsIncarnation extends Replica<RaftVocabulary, number> {
   override recover(record: JournalVocabulary["Record"]): void {
     if (record.type !== "boot") super.recover(record);
   }
@@ -36,8 +36,8 @@ class ReadsAtOnce extends Replica<RaftVocabulary, number> {
 /** Planted bug: accepts responses to reads that it sent before its last restart (etcd #20418). */
 class AcceptsOldResponses extends Replica<RaftVocabulary, number> {
   override onMessage(ctx: Ctx, from: NodeId, message: JournalVocabulary["Message"]): void {
-    const { epoch } = this;
-    super.onMessage(ctx, from, message.type === "readAt" ? { ...message, epoch } : message);
+    const { incarnation } = this;
+    super.onMessage(ctx, from, message.type === "readAt" ? { ...message, incarnation } : message);
   }
 }
 
@@ -68,12 +68,12 @@ class SkipsOldEntries extends Replica<RaftVocabulary, number> {
 export const replicaBugs: readonly ReplicaMutant[] = [
   {
     bug: {
-      name: "repeats-its-epoch",
-      sentence: "batches are numbered within an epoch, and each start has a new one (replica-S2)",
+      name: "repeats-its-incarnation",
+      sentence: "batches are numbered within an incarnation, and each start has a new one (replica-S2)",
       breaks: ["replica-S1", "log-L2", "liveness", "stops"],
       scenarios: ["disturbed-elections", "crash-unsynced", "swarm"],
     },
-    Replica: RepeatsItsEpoch,
+    Replica: RepeatsItsIncarnation,
   },
   {
     bug: {
@@ -86,8 +86,8 @@ export const replicaBugs: readonly ReplicaMutant[] = [
   },
   {
     bug: {
-      name: "response-of-an-earlier-epoch",
-      sentence: "the index for a read of an earlier epoch may be too low (scenario duplicate-read-context)",
+      name: "response-of-an-earlier-incarnation",
+      sentence: "the index for a read of an earlier incarnation may be too low (scenario duplicate-read-context)",
       breaks: ["replica-S4"],
       scenarios: ["crash-unsynced", "swarm"],
     },

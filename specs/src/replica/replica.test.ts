@@ -63,4 +63,4 @@ test("the bug that loses the log in an upgrade is found only by upgrading", () =
   }
 });
 
-testPlantedBugs(subject, { "response-of-an-earlier-epoch": 16 });
+testPlantedBugs(subject, { "response-of-an-earlier-incarnation": 16 });

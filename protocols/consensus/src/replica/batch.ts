@@ -31,9 +31,9 @@ export function itemOf(request: Extract<ReplicaRequest, { type: "execute" | "ope
 export interface Batch {
   /** The node that received the commands. */
   readonly client: NodeId;
-  /** The node's epoch: how many times it has started. */
-  readonly epoch: number;
-  /** The batch's number within the node's epoch, starting at 1. */
+  /** The node's incarnation: how many times it has started. */
+  readonly incarnation: number;
+  /** The batch's number within the node's incarnation, starting at 1. */
   readonly sequence: number;
   /** The node has the results of all its batches up to this number, so the replicas can forget them. */
   readonly acknowledged: number;
@@ -57,7 +57,7 @@ const itemCodec: Codec<Item> = {
 
 export const batchCodec: Codec<Batch> = struct<Batch>({
   client: text,
-  epoch: uint,
+  incarnation: uint,
   sequence: uint,
   acknowledged: uint,
   timeMs: uint,

@@ -167,18 +167,18 @@ export class Checkpoints {
 }
 
 /**
- * Yields the records of a checkpoint: the node's start count (epoch), the state and the rest of the log. Each record is
+ * Yields the records of a checkpoint: the node's start count (incarnation), the state and the rest of the log. Each record is
  * generated only when the driver reads it.
  */
 export class CheckpointRecords<L extends LogVocabulary> implements IterableIterator<ReplicaRecord<L>> {
-  private readonly epoch: number;
+  private readonly incarnation: number;
   private readonly state: StateSource;
   private readonly log: readonly L["Record"][];
   private stage: "boot" | "first" | "pieces" | "log" = "boot";
   private written = 0;
 
-  constructor(epoch: number, state: StateSource, log: readonly L["Record"][]) {
-    this.epoch = epoch;
+  constructor(incarnation: number, state: StateSource, log: readonly L["Record"][]) {
+    this.incarnation = incarnation;
     this.state = state;
     this.log = log;
   }
@@ -190,7 +190,7 @@ export class CheckpointRecords<L extends LogVocabulary> implements IterableItera
   next(): IteratorResult<ReplicaRecord<L>> {
     if (this.stage === "boot") {
       this.stage = "first";
-      return { done: false, value: { type: "boot", epoch: this.epoch } };
+      return { done: false, value: { type: "boot", incarnation: this.incarnation } };
     }
     if (this.stage !== "log") {
       const first = this.stage === "first";

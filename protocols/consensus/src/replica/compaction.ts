@@ -26,7 +26,7 @@ export const VALUES_POLL_MS = 2;
  */
 const COSTLY_WINDOWS = 32;
 
-type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly epoch: number };
+type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly incarnation: number };
 
 export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
@@ -117,7 +117,7 @@ export class Compaction {
    */
   private offer<L extends LogVocabulary, R>(
     ctx: Context<ReplicaVocabulary<L, R>>,
-    { log, execution, epoch }: Parts<L, R>,
+    { log, execution, incarnation }: Parts<L, R>,
     { index, source }: NonNullable<Compaction["opened"]>,
     keepAfter: Index,
   ): void {
@@ -132,7 +132,7 @@ export class Compaction {
     }
     this.checkpoints.offered(source, execution.machine);
     ctx.note({ type: "checkpoint", index });
-    ctx.checkpoint(new CheckpointRecords<L>(epoch, source, log.image(meta)));
+    ctx.checkpoint(new CheckpointRecords<L>(incarnation, source, log.image(meta)));
     this.answer(ctx, index);
   }
 

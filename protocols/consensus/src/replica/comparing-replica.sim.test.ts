@@ -226,11 +226,11 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     }
   });
 
-  for (const [history, epoch, last] of [
+  for (const [history, incarnation, last] of [
     ["fewer batches", 1, 1],
     ["more batches", 1, 9],
-    ["an earlier epoch", 0, 2],
-    ["a later epoch", 5, 2],
+    ["an earlier incarnation", 0, 2],
+    ["a later incarnation", 5, 2],
   ] as const) {
     test(`${engine}: a member serves again after it has fetched a state with ${history} in its session`, () => {
       const cluster = new Cluster(engine);
@@ -238,7 +238,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
       for (const command of ["one", "two"]) cluster.ask(node, command);
       for (const other of NODES.filter((each) => each !== node)) {
         const sessions = cluster.at(other).execution["state"].nodes;
-        sessions.open(node, epoch);
+        sessions.open(node, incarnation);
         sessions.record(node, last, 0, []);
       }
       const answers: string[] = [];

@@ -199,7 +199,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       // Answer without waiting for the disk, because the answer promises nothing.
       return ctx.sendEagerly(from, { ...message, type: "present", isWorking: this.isWorking });
     }
-    if (message.type === "present" && message.epoch === this.epoch) return this.rollCalls.onPresent(ctx, from, message);
+    if (message.type === "present" && message.incarnation === this.incarnation) return this.rollCalls.onPresent(ctx, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
@@ -220,7 +220,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (timer === "commitMark") return this.commitMark.onTimer();
     if (timer === "retry") {
       this.repair.repeat(ctx);
-      this.rollCalls.repeat(ctx, this.epoch);
+      this.rollCalls.repeat(ctx, this.incarnation);
     }
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
@@ -252,7 +252,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       return ctx.reply(id, { type: "noted" });
     }
     if (type === "rollCall")
-      return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking, this.config.rollCallTicks);
+      return this.rollCalls.begin(ctx, this.incarnation, id, request, this.isWorking, this.config.rollCallTicks);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);

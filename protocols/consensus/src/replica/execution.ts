@@ -417,23 +417,23 @@ export class Execution<R> {
 
   /**
    * Returns the sequence number of the last executed batch from node `client`, or 0 if there is none. Only batches from
-   * the given `epoch` count. A node begins a new epoch at each start.
+   * the given `incarnation` count. A node begins a new incarnation at each start.
    */
-  lastOf(client: NodeId, epoch: number): number {
-    return this.state.nodes.lastOf(client, epoch);
+  lastOf(client: NodeId, incarnation: number): number {
+    return this.state.nodes.lastOf(client, incarnation);
   }
 
-  /** Returns the epoch of a node's session, or -1 if it has none. */
-  epochOf(client: NodeId): number {
-    return this.state.nodes.epochOf(client);
+  /** Returns the incarnation of a node's session, or -1 if it has none. */
+  incarnationOf(client: NodeId): number {
+    return this.state.nodes.incarnationOf(client);
   }
 
   /**
    * Returns the stored outcomes of an executed batch. They are kept only until the node that sent the batch has
    * acknowledged them.
    */
-  outcomesOf(client: NodeId, epoch: number, sequence: number): readonly Outcome<R>[] | undefined {
-    const admission = this.state.nodes.admit(client, epoch, sequence);
+  outcomesOf(client: NodeId, incarnation: number, sequence: number): readonly Outcome<R>[] | undefined {
+    const admission = this.state.nodes.admit(client, incarnation, sequence);
     return admission.type === "repeated" ? (admission.results ?? []) : undefined;
   }
 

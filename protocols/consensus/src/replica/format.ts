@@ -31,7 +31,7 @@ const batchText: DataText = (data) => {
     if (session === OPEN_SESSION) return "open";
     return session === "" ? bytesText(command) : `${bytesText(command)}:${session}#${sequence}`;
   });
-  return `${batch.client}/${batch.epoch}#${batch.sequence}(${items.join(",")})`;
+  return `${batch.client}/${batch.incarnation}#${batch.sequence}(${items.join(",")})`;
 };
 
 /**
@@ -70,9 +70,9 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
     case "batchLost":
       return `batchLost in round ${m.round}`;
     case "readIndex":
-      return `readIndex epoch ${m.epoch} round ${m.round}`;
+      return `readIndex incarnation ${m.incarnation} round ${m.round}`;
     case "readAt":
-      return `readAt epoch ${m.epoch} round ${m.round} index ${m.index}`;
+      return `readAt incarnation ${m.incarnation} round ${m.round} index ${m.index}`;
     case "piece": {
       if (isMark(m)) return `mark in the pieces of ${m.index}`;
       const { meta } = m.end ?? {};
@@ -114,7 +114,7 @@ function recordText<L extends LogVocabulary, P extends OrderedLog<L>>(r: Replica
     case "log":
       return log.record(r.record);
     case "boot":
-      return `boot ${r.epoch}`;
+      return `boot ${r.incarnation}`;
     case "piece":
       return `piece of ${r.data.length} bytes${r.first ? ", the first" : ""}`;
     case "lostPiece":

@@ -18,7 +18,7 @@ type TestVocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
 
 const NODES = ["a", "b", "c"];
 const item = { session: "", sequence: 0, command: new Uint8Array([1]) };
-const batch = encode(batchCodec, { client: "a", epoch: 1, sequence: 1, acknowledged: 0, timeMs: 0, items: [item] });
+const batch = encode(batchCodec, { client: "a", incarnation: 1, sequence: 1, acknowledged: 0, timeMs: 0, items: [item] });
 
 /** A replica that reacts to a `checkpoint` request by sending `messages` to all nodes. */
 class Misbehaving extends Replica<VirtualLogVocabulary, number> {
@@ -76,7 +76,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
   test(`${engine}: a seal without a valid successor is rejected`, () => {
     const cluster = new Cluster(engine);
     const data = new Uint8Array([255, 255]);
-    cluster.misbehave([{ type: "leaderRequest", epoch: 1, number: 1, request: { type: "seal", data } }]);
+    cluster.misbehave([{ type: "leaderRequest", incarnation: 1, number: 1, request: { type: "seal", data } }]);
     const responses: unknown[] = [];
     cluster.simulation.request("b", { type: "seal", data }, (response) => responses.push(response));
     cluster.assertServing();

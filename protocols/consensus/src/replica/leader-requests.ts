@@ -12,7 +12,7 @@ import type { LeaderRequest, LeaderResponse, PartContext, ReplicaPeerMessage } f
 /** The origin of a request: a user of this node, or another node. */
 export type Requester =
   | { readonly type: "local"; readonly id: RequestId }
-  | { readonly type: "peer"; readonly node: NodeId; readonly epoch: number; readonly number: number };
+  | { readonly type: "peer"; readonly node: NodeId; readonly incarnation: number; readonly number: number };
 
 /** Maximum number of requests that wait for this node's log. Further ones are not answered. */
 const MAX_WAITING = 1000;
@@ -26,12 +26,12 @@ export class LeaderRequests {
 
   /**
    * Forwards a local request to the leader.
-   * @param epoch - How many times this node has started, so that a response from before a restart is ignored.
+   * @param incarnation - How many times this node has started, so that a response from before a restart is ignored.
    */
-  forward(ctx: PartContext, epoch: number, leader: NodeId, id: RequestId, request: LeaderRequest): void {
+  forward(ctx: PartContext, incarnation: number, leader: NodeId, id: RequestId, request: LeaderRequest): void {
     const number = ++this.numbers;
     this.forwarded.set(number, id);
-    ctx.sendEagerly(leader, { type: "leaderRequest", epoch, number, request });
+    ctx.sendEagerly(leader, { type: "leaderRequest", incarnation, number, request });
   }
 
   get isFull(): boolean {
@@ -51,15 +51,15 @@ export class LeaderRequests {
     const answer = response as LeaderResponse; // The log has no other response to these requests.
     if (requester.type === "local") ctx.reply(requester.id, answer);
     else {
-      const { node, epoch, number } = requester;
-      ctx.send(node, { type: "leaderResponse", epoch, number, answer });
+      const { node, incarnation, number } = requester;
+      ctx.send(node, { type: "leaderResponse", incarnation, number, answer });
     }
     return true;
   }
 
-  onResponse(ctx: PartContext, epoch: number, message: Extract<ReplicaPeerMessage, { type: "leaderResponse" }>): void {
+  onResponse(ctx: PartContext, incarnation: number, message: Extract<ReplicaPeerMessage, { type: "leaderResponse" }>): void {
     const id = this.forwarded.get(message.number);
-    if (id === undefined || epoch !== message.epoch) return;
+    if (id === undefined || incarnation !== message.incarnation) return;
     this.forwarded.delete(message.number);
     ctx.reply(id, message.answer);
   }

@@ -156,10 +156,10 @@ export interface Report extends Quotas {
   readonly digests: readonly Digest[];
 }
 
-/** Asks a member whether it can serve clients. The answer repeats `epoch` and `round`, so that an old one is not counted. */
+/** Asks a member whether it can serve clients. The answer repeats `incarnation` and `round`, so that an old one is not counted. */
 export interface RollCall {
   readonly type: "rollCall";
-  readonly epoch: number;
+  readonly incarnation: number;
   readonly round: number;
 }
 
@@ -185,9 +185,9 @@ export interface Seal {
 /** Identifies one transfer of a snapshot. */
 export interface TransferId {
   readonly node: NodeId;
-  /** The sender's epoch: how many times it has started. */
-  readonly epoch: number;
-  /** The transfer's number within the sender's epoch. */
+  /** The sender's incarnation: how many times it has started. */
+  readonly incarnation: number;
+  /** The transfer's number within the sender's incarnation. */
   readonly stream: number;
 }
 
@@ -262,19 +262,19 @@ export type ReplicaPeerMessage =
    * Asks the leader whether it has received the sender's batches up to `sequence`. If one is missing, the leader
    * answers with `batchLost`.
    */
-  | { readonly type: "forwarded"; readonly epoch: number; readonly round: number; readonly sequence: number }
-  | { readonly type: "batchLost"; readonly epoch: number; readonly round: number }
+  | { readonly type: "forwarded"; readonly incarnation: number; readonly round: number; readonly sequence: number }
+  | { readonly type: "batchLost"; readonly incarnation: number; readonly round: number }
   /** Asks the leader for the index that a linearizable read must see. */
-  | { readonly type: "readIndex"; readonly epoch: number; readonly round: number }
-  | { readonly type: "readAt"; readonly epoch: number; readonly round: number; readonly index: Index }
+  | { readonly type: "readIndex"; readonly incarnation: number; readonly round: number }
+  | { readonly type: "readAt"; readonly incarnation: number; readonly round: number; readonly index: Index }
   /**
-   * Forwards a request that only the leader can serve. The leader's response repeats `epoch` and `number`, so that it
+   * Forwards a request that only the leader can serve. The leader's response repeats `incarnation` and `number`, so that it
    * can be matched with the request.
    */
-  | { readonly type: "leaderRequest"; readonly epoch: number; readonly number: number; readonly request: LeaderRequest }
+  | { readonly type: "leaderRequest"; readonly incarnation: number; readonly number: number; readonly request: LeaderRequest }
   | {
       readonly type: "leaderResponse";
-      readonly epoch: number;
+      readonly incarnation: number;
       readonly number: number;
       readonly answer: LeaderResponse;
     }
@@ -345,8 +345,8 @@ export interface CommittedRecord {
 
 export type ReplicaRecord<L extends LogVocabulary> =
   | { readonly type: "log"; readonly record: L["Record"] }
-  /** Records the replica's epoch, which increases with each start. */
-  | { readonly type: "boot"; readonly epoch: number }
+  /** Records the replica's incarnation, which increases with each start. */
+  | { readonly type: "boot"; readonly incarnation: number }
   | PieceRecord
   /** The placeholder of a piece that the disk has lost. The snapshot's state is lost with it (replica-S28). */
   | { readonly type: "lostPiece" }

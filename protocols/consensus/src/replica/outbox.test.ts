@@ -18,7 +18,7 @@ function add(outbox: Outbox, id: number, size: number = 1, batchBytes: number = 
 /** An outbox with `count` batches of one command each. */
 function filled(count: number): Outbox {
   const outbox = new Outbox();
-  outbox.epoch = 3;
+  outbox.incarnation = 3;
   for (let id = 1; id <= count; id++) {
     add(outbox, id);
     outbox.close("a");
@@ -37,14 +37,14 @@ function drain(outbox: Outbox, windowBytes: number = BIG): readonly number[] {
 
 test("the commands of a turn are one batch, with the latest of their times", () => {
   const outbox = new Outbox();
-  outbox.epoch = 3;
+  outbox.incarnation = 3;
   add(outbox, 1);
   add(outbox, 2);
   outbox.close("a");
   const batch = outbox.nextToSend(BIG)!;
   assert.deepEqual(batch.ids, [1, 2]);
-  const { client, epoch, sequence, acknowledged, timeMs, items } = decode(batchCodec, batch.data);
-  assert.deepEqual([client, epoch, sequence, acknowledged, timeMs], ["a", 3, 1, 0, 102]);
+  const { client, incarnation, sequence, acknowledged, timeMs, items } = decode(batchCodec, batch.data);
+  assert.deepEqual([client, incarnation, sequence, acknowledged, timeMs], ["a", 3, 1, 0, 102]);
   assert.equal(items.length, 2);
   outbox.close("a");
   assert.equal(outbox.nextToSend(BIG), undefined, "a turn without commands is no batch");
@@ -115,8 +115,8 @@ test("stuck batches are sent again once, when the leader reports a loss", () => 
   assert.equal(checks.length, 0);
   outbox.checkIfStuck(ctx, "b");
   outbox.checkIfStuck(ctx, "b");
-  const { epoch } = outbox;
-  assert.deepEqual(checks[1], { type: "forwarded", epoch, round: 2, sequence: 2 });
+  const { incarnation } = outbox;
+  assert.deepEqual(checks[1], { type: "forwarded", incarnation, round: 2, sequence: 2 });
   assert.deepEqual(drain(outbox), []);
   outbox.reportLoss(1);
   assert.deepEqual(drain(outbox), [2]);

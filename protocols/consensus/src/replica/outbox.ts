@@ -20,8 +20,8 @@ export interface OwnBatch {
 }
 
 export class Outbox {
-  /** This replica's epoch, which rises at each start, and when its session is lost (replica-S2). */
-  epoch = 0;
+  /** This replica's incarnation, which rises at each start, and when its session is lost (replica-S2). */
+  incarnation = 0;
   /** Total size of the commands in the outbox. */
   bytes = 0;
   /** Sequence number of the last batch that was completed and encoded. */
@@ -71,8 +71,8 @@ export class Outbox {
   close(client: string): void {
     if (this.items.length === 0) return;
     const sequence = ++this.sequence;
-    const { epoch, timeMs, items, ids, applied: acknowledged } = this;
-    const data = encode(batchCodec, { client, epoch, sequence, acknowledged, timeMs, items });
+    const { incarnation, timeMs, items, ids, applied: acknowledged } = this;
+    const data = encode(batchCodec, { client, incarnation, sequence, acknowledged, timeMs, items });
     this.batches.set(sequence, { sequence, data, ids, waiting: ids.slice() });
     this.bytes += data.length - this.itemBytes;
     this.items = [];
@@ -135,7 +135,7 @@ export class Outbox {
    * resend blindly, because the batches may just be waiting on a slow link or in the leader's log (replica-S3).
    */
   checkIfStuck(ctx: Pick<PartContext, "self" | "sendEagerly">, leader: NodeId | undefined): void {
-    const { epoch, sent: sequence } = this;
+    const { incarnation, sent: sequence } = this;
     const isStuck = this.appliedBefore === this.applied && sequence > this.applied;
     this.appliedBefore = this.applied;
     this.gapAt = -1;
@@ -143,15 +143,15 @@ export class Outbox {
     if (leader === ctx.self) return this.rewind();
     // Batches are sent without waiting for the disk. Send this message in the same way, so that it stays in order with
     // them.
-    ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
+    ctx.sendEagerly(leader, { type: "forwarded", incarnation, round: ++this.round, sequence });
   }
 
   /**
    * Returns the request that waits for the command at `offset` of a batch, if the batch came from this node. Each
    * request is returned only once.
    */
-  takeRequest(self: string, { client, epoch, sequence }: Batch, offset: number): RequestId | undefined {
-    if (client !== self || epoch !== this.epoch) return undefined;
+  takeRequest(self: string, { client, incarnation, sequence }: Batch, offset: number): RequestId | undefined {
+    if (client !== self || incarnation !== this.incarnation) return undefined;
     const waiting = this.batches.get(sequence)?.waiting;
     if (waiting === undefined) return undefined;
     const id = waiting[offset];
@@ -172,7 +172,7 @@ export class Outbox {
     return batch;
   }
 
-  /** Whether these batches fit a state in which this epoch's batches up to number `last` are executed. */
+  /** Whether these batches fit a state in which this incarnation's batches up to number `last` are executed. */
   canContinueAfter(last: number): boolean {
     return last >= this.applied && last <= this.everSent;
   }

@@ -77,7 +77,7 @@ export function openSnapshot<L extends LogVocabulary, R>(
 }
 
 export class Outgoing {
-  readonly epoch: number;
+  readonly incarnation: number;
   readonly stream: number;
   /** The leader that asked for this transfer, if this node sends on its behalf. */
   requestedBy: NodeId | undefined;
@@ -106,8 +106,8 @@ export class Outgoing {
   private checksum = 0;
   private isRead = false;
 
-  constructor(epoch: number, stream: number, requestedBy: NodeId | undefined, from: OpenedSnapshot | RunningValues) {
-    this.epoch = epoch;
+  constructor(incarnation: number, stream: number, requestedBy: NodeId | undefined, from: OpenedSnapshot | RunningValues) {
+    this.incarnation = incarnation;
     this.stream = stream;
     this.requestedBy = requestedBy;
     if ("meta" in from) this.open(from);

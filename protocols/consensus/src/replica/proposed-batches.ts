@@ -8,7 +8,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Batch } from "./batch.ts";
 
 interface Proposed {
-  readonly epoch: number;
+  readonly incarnation: number;
   /** The leader has proposed all of the node's batches up to this sequence number. */
   last: number;
   /**
@@ -31,10 +31,10 @@ export class ProposedBatches {
    * If an earlier batch from that node is missing, this one will be committed but not executed. That is still useful,
    * because the node sees the commit and resends from the missing batch on (replica-S3). So the leader proposes such a
    * batch, but drops further copies while the same batch is missing.
-   * @param executed - Sequence number of the last executed batch from that node and epoch.
+   * @param executed - Sequence number of the last executed batch from that node and incarnation.
    */
-  admits({ client, epoch, sequence }: Pick<Batch, "client" | "epoch" | "sequence">, executed: number): boolean {
-    const proposed = this.of(client, epoch);
+  admits({ client, incarnation, sequence }: Pick<Batch, "client" | "incarnation" | "sequence">, executed: number): boolean {
+    const proposed = this.of(client, incarnation);
     const last = Math.max(executed, proposed.last);
     if (sequence <= last) return false;
     if (sequence === last + 1) {
@@ -50,9 +50,9 @@ export class ProposedBatches {
   }
 
   /** Whether all batches up to `sequence` are proposed or executed. */
-  hasAll(client: NodeId, epoch: number, sequence: number, executed: number): boolean {
+  hasAll(client: NodeId, incarnation: number, sequence: number, executed: number): boolean {
     const proposed = this.proposed.get(client);
-    return sequence <= Math.max(executed, proposed?.epoch === epoch ? proposed.last : 0);
+    return sequence <= Math.max(executed, proposed?.incarnation === incarnation ? proposed.last : 0);
   }
 
   /**
@@ -63,10 +63,10 @@ export class ProposedBatches {
     this.proposed.clear();
   }
 
-  private of(client: NodeId, epoch: number): Proposed {
+  private of(client: NodeId, incarnation: number): Proposed {
     const known = this.proposed.get(client);
-    if (known?.epoch === epoch) return known;
-    const fresh = { epoch, last: 0, ahead: 0, gapAfter: -1 };
+    if (known?.incarnation === incarnation) return known;
+    const fresh = { incarnation, last: 0, ahead: 0, gapAfter: -1 };
     this.proposed.set(client, fresh);
     return fresh;
   }

@@ -42,8 +42,8 @@ test("a read is served when the state machine has applied its index", () => {
 
 test("read-index requests of other replicas join the leader's round, and each gets its own response", () => {
   const reads = new Reads();
-  reads.addPeer({ peer: "b", epoch: 2, round: 7 });
-  reads.addPeer({ peer: "c", epoch: 1, round: 9 });
+  reads.addPeer({ peer: "b", incarnation: 2, round: 7 });
+  reads.addPeer({ peer: "c", incarnation: 1, round: 9 });
   assert.equal(reads.wantsRound(false), false, "a follower has no round for them");
   assert.equal(reads.wantsRound(true), true);
   reads.begin(10, "linearizable");
@@ -51,15 +51,15 @@ test("read-index requests of other replicas join the leader's round, and each ge
   reads.onReadable(answers, 10, 5);
   reads.onReadable(answers, 10, 5);
   assert.deepEqual(answers.sent, [
-    ["b", { type: "readAt", epoch: 2, round: 7, index: 5 }],
-    ["c", { type: "readAt", epoch: 1, round: 9, index: 5 }],
+    ["b", { type: "readAt", incarnation: 2, round: 7, index: 5 }],
+    ["c", { type: "readAt", incarnation: 1, round: 9, index: 5 }],
   ]);
 });
 
 test("read-index requests of other replicas join linearizable reads, never lease reads", () => {
   const reads = new Reads();
   reads.add(1, "lease");
-  reads.addPeer({ peer: "b", epoch: 1, round: 1 });
+  reads.addPeer({ peer: "b", incarnation: 1, round: 1 });
   reads.begin(10, "lease");
   const answers = new Answers();
   reads.onReadable(answers, 10, 5);

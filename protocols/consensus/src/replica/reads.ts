@@ -22,10 +22,10 @@ interface Round {
   readonly peers: readonly PeerRound[];
 }
 
-/** A request for a read index from another replica, identified by that replica's epoch and round number. */
+/** A request for a read index from another replica, identified by that replica's incarnation and round number. */
 interface PeerRound {
   readonly peer: NodeId;
-  readonly epoch: number;
+  readonly incarnation: number;
   readonly round: number;
 }
 
@@ -132,8 +132,8 @@ export class Reads {
     if (round === undefined) return;
     this.asked.delete(request);
     if (round.ids.length > 0) this.confirmed.push({ index, ids: round.ids });
-    for (const { peer, epoch, round: number } of round.peers) {
-      ctx.sendEagerly(peer, { type: "readAt", epoch, round: number, index });
+    for (const { peer, incarnation, round: number } of round.peers) {
+      ctx.sendEagerly(peer, { type: "readAt", incarnation, round: number, index });
     }
   }
 

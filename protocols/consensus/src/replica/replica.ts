@@ -125,9 +125,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.execution.seal;
   }
 
-  /** This replica's epoch, which rises at each start, and when its session is lost (replica-S2). */
-  get epoch(): number {
-    return this.outbox.epoch;
+  /** This replica's incarnation, which rises at each start, and when its session is lost (replica-S2). */
+  get incarnation(): number {
+    return this.outbox.incarnation;
   }
 
   get leader(): NodeId | undefined {
@@ -157,7 +157,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   recover(record: ReplicaRecord<L>): void {
     switch (record.type) {
       case "boot":
-        this.outbox.epoch = record.epoch;
+        this.outbox.incarnation = record.incarnation;
         break;
       case "piece":
         if (record.first) {
@@ -191,7 +191,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   onStart(ctx: Ctx<L, R>): void {
-    this.beginEpoch(ctx, this.epoch + 1);
+    this.beginIncarnation(ctx, this.incarnation + 1);
     // If snapshot pieces were recovered without a final `snapshot` record, the restart has interrupted their transfer.
     // Resume it if possible.
     const { origin, state } = this.pending ?? {};
@@ -215,13 +215,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         return ctx.note({ type: "batchRejected", from });
       }
       case "forwarded": {
-        const { epoch, round, sequence } = message;
-        if (this.proposed.hasAll(from, epoch, sequence, this.execution.lastOf(from, epoch))) return;
+        const { incarnation, round, sequence } = message;
+        if (this.proposed.hasAll(from, incarnation, sequence, this.execution.lastOf(from, incarnation))) return;
         // Answer without waiting for the disk, because the answer only causes batches to be sent again.
-        return ctx.sendEagerly(from, { type: "batchLost", epoch, round });
+        return ctx.sendEagerly(from, { type: "batchLost", incarnation, round });
       }
       case "batchLost":
-        return message.epoch === this.epoch ? this.outbox.reportLoss(message.round) : undefined;
+        return message.incarnation === this.incarnation ? this.outbox.reportLoss(message.round) : undefined;
       case "report":
       case "rollCall":
       case "present":
@@ -230,23 +230,23 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "valuePart":
         return;
       case "readIndex": {
-        const { epoch, round } = message;
+        const { incarnation, round } = message;
         this.report(ctx, { type: "waiting", at: from });
         // Only a leader answers. The sender repeats the request when it has found the leader.
-        if (this.log.role === "leader") this.reads.addPeer({ peer: from, epoch, round });
+        if (this.log.role === "leader") this.reads.addPeer({ peer: from, incarnation, round });
         return;
       }
       case "readAt":
         // Ignore the answer if the read was requested before this node restarted, because the index may be too low. The
         // transcript `duplicate-read-context` shows this case.
-        if (message.epoch === this.epoch) this.reads.onReadAt(message.round, message.index);
+        if (message.incarnation === this.incarnation) this.reads.onReadAt(message.round, message.index);
         return;
       case "leaderRequest": {
-        const { epoch, number, request } = message;
-        return this.serve(ctx, request, { type: "peer", node: from, epoch, number });
+        const { incarnation, number, request } = message;
+        return this.serve(ctx, request, { type: "peer", node: from, incarnation, number });
       }
       case "leaderResponse":
-        return this.leaderRequests.onResponse(ctx, this.epoch, message);
+        return this.leaderRequests.onResponse(ctx, this.incarnation, message);
       case "piece":
         return this.onPiece(ctx, from, message);
       case "sendSnapshot":
@@ -283,7 +283,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         if (leader === undefined || leader === ctx.self) {
           return this.serve(ctx, request, { type: "local", id });
         }
-        return this.leaderRequests.forward(ctx, this.epoch, leader, id, request);
+        return this.leaderRequests.forward(ctx, this.incarnation, leader, id, request);
       }
       case "refresh":
       case "rollCall":
@@ -329,13 +329,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   /**
-   * Starts a session with a new epoch. No command is sent until the epoch is on disk, so that a restart cannot use the
-   * same epoch for other commands (replica-S2).
+   * Starts a session with a new incarnation. No command is sent until the incarnation is on disk, so that a restart cannot use the
+   * same incarnation for other commands (replica-S2).
    */
-  private beginEpoch(ctx: Ctx<L, R>, epoch: number): void {
-    this.outbox.epoch = epoch;
+  private beginIncarnation(ctx: Ctx<L, R>, incarnation: number): void {
+    this.outbox.incarnation = incarnation;
     this.isBooted = false;
-    this.bootPosition = ctx.persist({ type: "boot", epoch });
+    this.bootPosition = ctx.persist({ type: "boot", incarnation });
   }
 
   // Requests of this node's users.
@@ -374,33 +374,33 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   /** Sends batches to the leader, or proposes them if this node leads. */
   private sendBatches(ctx: Ctx<L, R>): void {
-    const { leader, epoch } = this;
+    const { leader, incarnation } = this;
     if (leader === undefined) return;
     for (;;) {
       const batch = this.outbox.nextToSend(this.config.windowBytes);
       if (batch === undefined) return;
       const { sequence, data } = batch;
-      if (leader === ctx.self) this.propose(ctx, { client: ctx.self, epoch, sequence }, data);
+      if (leader === ctx.self) this.propose(ctx, { client: ctx.self, incarnation, sequence }, data);
       // Forward without waiting for the disk, because a batch does not depend on anything that this node has written.
       else ctx.sendEagerly(leader, { type: "forward", batch: data });
     }
   }
 
-  private propose(ctx: Ctx<L, R>, batch: Pick<Batch, "client" | "epoch" | "sequence">, data: Uint8Array): void {
+  private propose(ctx: Ctx<L, R>, batch: Pick<Batch, "client" | "incarnation" | "sequence">, data: Uint8Array): void {
     // Apply backpressure while the state machine has a large backlog. The leader drops the batch, and the node that
     // sent it will send it again (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;
-    const executed = this.execution.lastOf(batch.client, batch.epoch);
+    const executed = this.execution.lastOf(batch.client, batch.incarnation);
     if (this.proposed.admits(batch, executed)) this.ask(ctx, PROPOSAL, { type: "propose", data });
   }
 
   /** Requests one read index for all reads that arrived in this turn of the event loop (replica-S4). */
   private startReads(ctx: Ctx<L, R>): void {
-    const { leader, epoch } = this;
+    const { leader, incarnation } = this;
     if (leader === undefined || !this.reads.wantsRound(leader === ctx.self)) return;
     if (leader !== ctx.self) {
       const round = this.reads.beginRound();
-      return ctx.sendEagerly(leader, { type: "readIndex", epoch, round });
+      return ctx.sendEagerly(leader, { type: "readIndex", incarnation, round });
     }
     for (const level of ["lease", "linearizable"] as const) {
       if (!this.reads.isWaiting(level)) continue;
@@ -527,7 +527,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   // Snapshots.
 
   protected sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    this.sender.begin(ctx, this.epoch, to, requestedBy, beginningOf(this));
+    this.sender.begin(ctx, this.incarnation, to, requestedBy, beginningOf(this));
   }
 
   protected onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
@@ -540,11 +540,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.endTransfer(ctx, from, message);
   }
 
-  protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { epoch, stream }: PieceMessage): void {
+  protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { incarnation, stream }: PieceMessage): void {
     // If `pending` is still set, the log has rejected the snapshot as unnecessary, so release it.
     this.pending?.state.discard();
     this.pending = undefined;
-    ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });
+    ctx.send(from, { type: "transferEnded", incarnation, stream, index: this.log.commitIndex });
   }
 
   protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
@@ -560,18 +560,18 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   /**
-   * Begins a new epoch if an installed snapshot disagrees with this node on which of its batches were executed, as one
+   * Begins a new incarnation if an installed snapshot disagrees with this node on which of its batches were executed, as one
    * from another history does. Otherwise every further batch would be skipped as early or as repeated (replica-S2).
    */
   private renewSessionIfLost(ctx: Ctx<L, R>): void {
-    const { outbox, execution, epoch } = this;
-    const recorded = execution.epochOf(ctx.self);
-    if (recorded <= epoch && outbox.canContinueAfter(execution.lastOf(ctx.self, epoch))) return;
+    const { outbox, execution, incarnation } = this;
+    const recorded = execution.incarnationOf(ctx.self);
+    if (recorded <= incarnation && outbox.canContinueAfter(execution.lastOf(ctx.self, incarnation))) return;
     for (const id of outbox.clear(ctx.self)) ctx.replyEagerly(id, { type: "sessionLost" });
-    // The leader's answers to these requests would name the old epoch, and be ignored.
+    // The leader's answers to these requests would name the old incarnation, and be ignored.
     this.leaderRequests.abandon(ctx, this.leader);
     this.outbox = new Outbox();
-    this.beginEpoch(ctx, Math.max(epoch, recorded) + 1);
+    this.beginIncarnation(ctx, Math.max(incarnation, recorded) + 1);
   }
 
   private install({ index }: SnapshotMeta): void {

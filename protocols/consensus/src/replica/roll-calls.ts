@@ -31,10 +31,10 @@ export class RollCalls {
   private readonly pending: Map<RequestId, Pending> = new Map();
 
   /** Asks the members whether they work. The request `id` is answered as soon as enough of them do. */
-  begin(ctx: Ctx, epoch: number, id: RequestId, { members, needed }: Roll, isWorking: boolean, ticks: number): void {
+  begin(ctx: Ctx, incarnation: number, id: RequestId, { members, needed }: Roll, isWorking: boolean, ticks: number): void {
     const call = { members, needed, answers: new Map([[ctx.self, isWorking]]), ticks };
     this.pending.set(id, call);
-    if (!this.conclude(ctx, id, call)) ask(ctx, epoch, id, call);
+    if (!this.conclude(ctx, id, call)) ask(ctx, incarnation, id, call);
   }
 
   onPresent(ctx: Ctx, from: NodeId, { round, isWorking }: Present): void {
@@ -45,10 +45,10 @@ export class RollCalls {
   }
 
   /** Called on each tick of the retry timer. */
-  repeat(ctx: Ctx, epoch: number): void {
+  repeat(ctx: Ctx, incarnation: number): void {
     for (const [id, call] of this.pending) {
       call.ticks--;
-      if (!this.conclude(ctx, id, call)) ask(ctx, epoch, id, call);
+      if (!this.conclude(ctx, id, call)) ask(ctx, incarnation, id, call);
     }
   }
 
@@ -64,7 +64,7 @@ export class RollCalls {
   }
 }
 
-function ask(ctx: Ctx, epoch: number, round: RequestId, { members, answers }: Pending): void {
+function ask(ctx: Ctx, incarnation: number, round: RequestId, { members, answers }: Pending): void {
   // Send without waiting for the disk, because this only asks a question.
-  for (const member of members) if (!answers.has(member)) ctx.sendEagerly(member, { type: "rollCall", epoch, round });
+  for (const member of members) if (!answers.has(member)) ctx.sendEagerly(member, { type: "rollCall", incarnation, round });
 }

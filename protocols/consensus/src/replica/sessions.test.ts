@@ -25,12 +25,12 @@ test("batches of a session are executed in order, each once", () => {
   assert.deepEqual(sessions.admit("s", 3, 2), { type: "next" });
 });
 
-test("a batch of an earlier epoch or an evicted session is rejected as outdated", () => {
+test("a batch of an earlier incarnation or an evicted session is rejected as outdated", () => {
   const sessions = new Sessions<number>(10);
   sessions.open("s", 3);
-  for (const epoch of [2, 4]) assert.equal(sessions.admit("s", epoch, 1).type, "outlived");
+  for (const incarnation of [2, 4]) assert.equal(sessions.admit("s", incarnation, 1).type, "outlived");
   assert.equal(sessions.admit("t", 3, 1).type, "outlived");
-  assert.deepEqual([sessions.epochOf("s"), sessions.epochOf("t")], [3, -1]);
+  assert.deepEqual([sessions.incarnationOf("s"), sessions.incarnationOf("t")], [3, -1]);
 });
 
 test("a result is kept until its client has acknowledged it", () => {
@@ -45,7 +45,7 @@ test("a result is kept until its client has acknowledged it", () => {
 
 interface Slow {
   name: string;
-  epoch: number;
+  incarnation: number;
   done: { readonly sequence: number; readonly result: number; acknowledged: boolean }[];
 }
 
@@ -58,14 +58,14 @@ class SlowSessions {
     this.capacity = capacity;
   }
 
-  open(name: string, epoch: number): void {
+  open(name: string, incarnation: number): void {
     this.list = this.list.filter((one) => one.name !== name);
-    this.list.push({ name, epoch, done: [] });
+    this.list.push({ name, incarnation, done: [] });
     this.list = this.list.slice(-this.capacity);
   }
 
-  admit(name: string, epoch: number, sequence: number): unknown {
-    const session = this.list.find((one) => one.name === name && one.epoch === epoch);
+  admit(name: string, incarnation: number, sequence: number): unknown {
+    const session = this.list.find((one) => one.name === name && one.incarnation === incarnation);
     if (session === undefined) return { type: "outlived" };
     const found = session.done.find((one) => one.sequence === sequence);
     if (found !== undefined) {
@@ -90,21 +90,21 @@ test("sessions behave like a simple list of them, for any batches in any order",
       const slow = new SlowSessions(more + 1);
       let sessions = new Sessions<number>(more + 1);
       let results = 0;
-      for (const [kind, client, epoch, sequence, acknowledged] of steps) {
+      for (const [kind, client, incarnation, sequence, acknowledged] of steps) {
         if (kind === 0) {
-          sessions.open(client, epoch);
-          slow.open(client, epoch);
+          sessions.open(client, incarnation);
+          slow.open(client, incarnation);
         } else if (kind === 3) {
           sessions = copyOf(sessions, more + 1);
         } else {
-          const admission = sessions.admit(client, epoch, sequence);
-          assert.deepEqual(admission, slow.admit(client, epoch, sequence));
+          const admission = sessions.admit(client, incarnation, sequence);
+          assert.deepEqual(admission, slow.admit(client, incarnation, sequence));
           if (admission.type !== "next") continue;
           sessions.record(client, sequence, acknowledged, [++results]);
           slow.record(client, sequence, acknowledged, results);
         }
         assert.equal(sessions.size, slow.list.length);
-        for (const one of slow.list) assert.equal(sessions.epochOf(one.name), one.epoch);
+        for (const one of slow.list) assert.equal(sessions.incarnationOf(one.name), one.incarnation);
       }
     }),
     { numRuns: 300 },
@@ -140,7 +140,7 @@ test("a truncated snapshot changes nothing", () => {
   for (let length = 0; length < image.length; length++) {
     assert.throws(() => target.read(new Reader(image.slice(0, length)), uint), MalformedInput);
   }
-  assert.deepEqual([target.size, target.epochOf("q")], [1, 1]);
+  assert.deepEqual([target.size, target.incarnationOf("q")], [1, 1]);
 });
 
 test("a snapshot leaves out results that would make it too large", () => {

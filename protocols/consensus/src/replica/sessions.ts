@@ -25,8 +25,8 @@ export type Admission<Result> =
   | { readonly type: "outlived" };
 
 interface Session<Result> {
-  /** The client's epoch: how many times it has started. A new epoch ends the previous one. */
-  epoch: number;
+  /** The client's incarnation: how many times it has started. A new incarnation ends the previous one. */
+  incarnation: number;
   /** The last batch executed. */
   last: number;
   /** The client has received the results up to this batch, so they are dropped. */
@@ -55,10 +55,10 @@ export class Sessions<Result> {
     return this.sessions.has(name);
   }
 
-  /** Begins a session, or a new epoch of it. */
-  open(name: string, epoch: number): void {
+  /** Begins a session, or a new incarnation of it. */
+  open(name: string, incarnation: number): void {
     this.sessions.delete(name);
-    this.sessions.set(name, { epoch, last: 0, acknowledged: 0, results: new Map() });
+    this.sessions.set(name, { incarnation, last: 0, acknowledged: 0, results: new Map() });
     for (const oldest of this.sessions.keys()) {
       if (this.sessions.size <= this.capacity) break;
       this.sessions.delete(oldest);
@@ -66,9 +66,9 @@ export class Sessions<Result> {
   }
 
   /** Decides whether to execute a batch. Every replica reaches the same decision. */
-  admit(name: string, epoch: number, sequence: number): Admission<Result> {
+  admit(name: string, incarnation: number, sequence: number): Admission<Result> {
     const session = this.sessions.get(name);
-    if (session === undefined || session.epoch !== epoch) return { type: "outlived" };
+    if (session === undefined || session.incarnation !== incarnation) return { type: "outlived" };
     if (sequence === session.last + 1) return { type: "next" };
     if (sequence > session.last) return { type: "early" };
     return { type: "repeated", results: session.results.get(sequence) };
@@ -78,11 +78,11 @@ export class Sessions<Result> {
    * Like {@link admit}, but for a batch from a cluster node. After each start of that node, its batch number 1 opens a
    * new session (replica-S2). A later batch that arrives before number 1 is classified as `early`.
    */
-  admitBatch({ client, epoch, sequence }: Batch): Admission<Result>["type"] {
-    const isNew = epoch > this.epochOf(client);
+  admitBatch({ client, incarnation, sequence }: Batch): Admission<Result>["type"] {
+    const isNew = incarnation > this.incarnationOf(client);
     if (isNew && sequence > 1) return "early";
-    if (isNew) this.open(client, epoch);
-    return this.admit(client, epoch, sequence).type;
+    if (isNew) this.open(client, incarnation);
+    return this.admit(client, incarnation, sequence).type;
   }
 
   /** Returns a copy of the sessions without their results. It admits the same batches as the original. */
@@ -94,15 +94,15 @@ export class Sessions<Result> {
     return copy;
   }
 
-  /** Returns a session's epoch, or -1 if the session does not exist. */
-  epochOf(name: string): number {
-    return this.sessions.get(name)?.epoch ?? -1;
+  /** Returns a session's incarnation, or -1 if the session does not exist. */
+  incarnationOf(name: string): number {
+    return this.sessions.get(name)?.incarnation ?? -1;
   }
 
-  /** The last batch executed in this epoch of a session, or 0. */
-  lastOf(name: string, epoch: number): number {
+  /** The last batch executed in this incarnation of a session, or 0. */
+  lastOf(name: string, incarnation: number): number {
     const session = this.sessions.get(name);
-    return session?.epoch === epoch ? session.last : 0;
+    return session?.incarnation === incarnation ? session.last : 0;
   }
 
   /** Keeps the results of an executed batch until its client acknowledges them. */
@@ -122,7 +122,7 @@ export class Sessions<Result> {
     uint.write(writer, this.sessions.size);
     for (const [name, session] of this.sessions) {
       text.write(writer, name);
-      uint.write(writer, session.epoch);
+      uint.write(writer, session.incarnation);
       uint.write(writer, session.last);
       uint.write(writer, session.acknowledged);
       uint.write(writer, session.results.size);
@@ -147,14 +147,14 @@ export class Sessions<Result> {
     if (count > this.capacity) throw new MalformedInput("the snapshot has more client sessions than the limit");
     for (let i = 0; i < count; i++) {
       const name = text.read(reader);
-      const epoch = uint.read(reader);
+      const incarnation = uint.read(reader);
       const last = uint.read(reader);
       const acknowledged = uint.read(reader);
       const kept = new Map<number, readonly Result[]>();
       for (let left = uint.read(reader); left > 0; left--) {
         kept.set(uint.read(reader), results.read(reader));
       }
-      sessions.set(name, { epoch, last, acknowledged, results: kept });
+      sessions.set(name, { incarnation, last, acknowledged, results: kept });
     }
     this.sessions = sessions;
   }

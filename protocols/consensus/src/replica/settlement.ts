@@ -24,7 +24,7 @@ export function answerer<R>(ctx: Ctx<R>, outbox: Outbox): OnOutcome<R> {
 /** Updates the outbox after a committed batch was executed or skipped. Batches of other nodes are ignored. */
 export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Executed<R>): void {
   const { batch, admission } = executed;
-  if (batch.client !== ctx.self || batch.epoch !== outbox.epoch) return;
+  if (batch.client !== ctx.self || batch.incarnation !== outbox.incarnation) return;
   if (admission === "next") outbox.settle(batch.sequence);
   else if (admission === "outlived") answer(ctx, outbox, batch.sequence, []);
   // This batch was committed before its predecessor, so the predecessor was lost. Resend it and all later batches, in
@@ -38,7 +38,7 @@ export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Execute
  */
 export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execution<R>): void {
   for (const { sequence } of outbox.unsettled()) {
-    const outcomes = execution.outcomesOf(ctx.self, outbox.epoch, sequence);
+    const outcomes = execution.outcomesOf(ctx.self, outbox.incarnation, sequence);
     if (outcomes !== undefined) answer(ctx, outbox, sequence, outcomes);
   }
 }

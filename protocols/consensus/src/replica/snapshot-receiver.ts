@@ -115,20 +115,20 @@ export class SnapshotReceiver<State extends StateBuilder> {
     committed: Index,
     states: { receive(): State },
   ): ReceivedSnapshot<State> | undefined {
-    const { epoch, stream, index, offset } = piece;
-    const id = { node: from, epoch, stream };
+    const { incarnation, stream, index, offset } = piece;
+    const id = { node: from, incarnation, stream };
     const isCurrent = this.incoming !== undefined && isSame(this.incoming.id, id);
     if (index <= committed || (offset > 0 && !isCurrent)) {
       // Tell the sender to end the transfer. Either this node's log has already caught up with the snapshot, or this
       // node has missed the snapshot's first piece.
       if (isCurrent) this.drop(ctx);
-      ctx.send(from, { type: "transferEnded", epoch, stream, index: committed });
+      ctx.send(from, { type: "transferEnded", incarnation, stream, index: committed });
       return undefined;
     }
     if (!isCurrent) {
       if (!this.isReplaceableBy(id)) {
         const nothing = { stored: 0, from: 0, to: 0, sentAt: 0 };
-        ctx.send(from, { type: "pieceRequest", epoch, stream, ...nothing });
+        ctx.send(from, { type: "pieceRequest", incarnation, stream, ...nothing });
         return undefined;
       }
       this.begin(ctx, id, states.receive());
@@ -136,11 +136,11 @@ export class SnapshotReceiver<State extends StateBuilder> {
     return this.add(ctx, this.incoming!, piece);
   }
 
-  private isReplaceableBy({ node, epoch, stream }: TransferId): boolean {
+  private isReplaceableBy({ node, incarnation, stream }: TransferId): boolean {
     if (this.incoming === undefined || this.incoming.quietTurns >= STALLED_TURNS) return true;
     // A sender that begins a new transfer has dropped its earlier ones.
     const { id } = this.incoming;
-    return node === id.node && (epoch > id.epoch || (epoch === id.epoch && stream > id.stream));
+    return node === id.node && (incarnation > id.incarnation || (incarnation === id.incarnation && stream > id.stream));
   }
 
   private add(ctx: PartContext, incoming: Incoming<State>, piece: PieceMessage): ReceivedSnapshot<State> | undefined {
@@ -225,10 +225,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
    * frees its copies. So the request is held back until those pieces are on this node's disk.
    */
   private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
-    const { node, epoch, stream } = incoming.id;
+    const { node, incarnation, stream } = incoming.id;
     const sentAt = Math.floor(ctx.now);
     const stored = incoming.state.length;
-    ctx.send(node, { type: "pieceRequest", epoch, stream, stored, from, to, sentAt });
+    ctx.send(node, { type: "pieceRequest", incarnation, stream, stored, from, to, sentAt });
   }
 
   /**
@@ -270,5 +270,5 @@ function senderTermOf({ data }: Piece): Term | undefined {
 }
 
 function isSame(a: TransferId, b: TransferId): boolean {
-  return a.node === b.node && a.epoch === b.epoch && a.stream === b.stream;
+  return a.node === b.node && a.incarnation === b.incarnation && a.stream === b.stream;
 }

@@ -43,17 +43,17 @@ export class SnapshotSender {
 
   /**
    * Starts sending a snapshot.
-   * @param epoch - How many times this node has started.
+   * @param incarnation - How many times this node has started.
    * @param requestedBy - The leader, if another node asked for this transfer.
    */
   begin(
     ctx: PartContext,
-    epoch: number,
+    incarnation: number,
     to: NodeId,
     requestedBy: NodeId | undefined,
     snapshot: OpenedSnapshot | RunningValues,
   ): void {
-    const transfer = new Outgoing(epoch, ++this.streams, requestedBy, snapshot);
+    const transfer = new Outgoing(incarnation, ++this.streams, requestedBy, snapshot);
     this.transfers.set(to, transfer);
     ctx.note({ type: "snapshotSending", to, index: transfer.index });
     this.report(ctx, to, transfer, "sending");
@@ -107,10 +107,10 @@ export class SnapshotSender {
   ): LogRequest | undefined {
     if (message.type === "snapshotStatus") return this.delegation.onStatus(from, message);
     const transfer = this.transfers.get(from);
-    const { epoch, stream } = message;
-    if (transfer?.epoch !== epoch || transfer.stream !== stream) {
+    const { incarnation, stream } = message;
+    if (transfer?.incarnation !== incarnation || transfer.stream !== stream) {
       // The transfer has ended, or this node has restarted. The receiver would wait long before it asks for another one.
-      const ended = { type: "piece", epoch, stream, index: 0, requestSentAt: 0, ...MARK } as const;
+      const ended = { type: "piece", incarnation, stream, index: 0, requestSentAt: 0, ...MARK } as const;
       if (message.type === "pieceRequest") ctx.sendEagerly(from, ended);
       return undefined;
     }
@@ -192,12 +192,12 @@ export class SnapshotSender {
   private send(
     ctx: PartContext,
     to: NodeId,
-    { epoch, stream, index }: Outgoing,
+    { incarnation, stream, index }: Outgoing,
     piece: Piece,
     requestSentAt: number = 0,
   ): void {
     // Send without waiting for the disk, because a snapshot holds only committed entries.
-    ctx.sendEagerly(to, { type: "piece", epoch, stream, index, requestSentAt, ...piece });
+    ctx.sendEagerly(to, { type: "piece", incarnation, stream, index, requestSentAt, ...piece });
   }
 
   private fail(ctx: PartContext, to: NodeId, transfer: Outgoing, reason: string): LogRequest {

@@ -130,7 +130,7 @@ test("replica-S6: a snapshot arrives completely, and each piece is stored once",
   settle([a, b], never);
   assert.equal(b.received?.length, 50 * PIECE_BYTES);
   assert.equal(b.records.length, 50);
-  assert.deepEqual(b.records[0]?.origin, { node: "a", epoch: 1, stream: 1 });
+  assert.deepEqual(b.records[0]?.origin, { node: "a", incarnation: 1, stream: 1 });
   assert.equal(b.receiver.isReceiving, false);
   assert.equal(b.timeoutMs, undefined);
 });
@@ -167,7 +167,7 @@ test("a sender reads a limited part of its snapshot, whatever is requested", () 
   const a = new Node("a");
   a.begin("b", Infinity, 0, 1 << 20);
   a.take("piece");
-  const request = { epoch: 1, stream: 1, stored: 0, from: 0, to: Number.MAX_SAFE_INTEGER };
+  const request = { incarnation: 1, stream: 1, stored: 0, from: 0, to: Number.MAX_SAFE_INTEGER };
   a.deliver("b", { type: "pieceRequest", ...request, sentAt: 1 });
   assert.equal(a.take("piece").length, 16);
 });
@@ -297,7 +297,7 @@ test("a request that later ones have overtaken does not fail the transfer", () =
   a.begin("b", 50);
   settle([a, b], (message) => message.type === "piece" && message.offset >= 2_000);
   a.sender.repeat(a);
-  const overtaken = { epoch: 1, stream: 1, stored: 100, from: 0, to: 0, sentAt: 1 };
+  const overtaken = { incarnation: 1, stream: 1, stored: 100, from: 0, to: 0, sentAt: 1 };
   a.deliver("b", { type: "pieceRequest", ...overtaken });
   b.receiver.onTimeout(b);
   settle([a, b], never);

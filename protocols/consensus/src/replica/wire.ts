@@ -94,7 +94,7 @@ const endCodec: Codec<SnapshotEnd | undefined> = option(
 );
 
 const originCodec: Codec<TransferId | undefined> = option(
-  struct<TransferId>({ node: text, epoch: uint, stream: uint }),
+  struct<TransferId>({ node: text, incarnation: uint, stream: uint }),
 );
 
 /**
@@ -102,23 +102,23 @@ const originCodec: Codec<TransferId | undefined> = option(
  * transfer.
  */
 export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["Message"]>): Codec<ReplicaMessage<L>> {
-  const transfer = { epoch: uint, stream: uint };
+  const transfer = { incarnation: uint, stream: uint };
   return union<ReplicaMessage<L>>({
     log: [1, { message }],
     forward: [2, { batch: bytes }],
-    readIndex: [3, { epoch: uint, round: uint }],
-    readAt: [4, { epoch: uint, round: uint, index: uint }],
+    readIndex: [3, { incarnation: uint, round: uint }],
+    readAt: [4, { incarnation: uint, round: uint, index: uint }],
     sendSnapshot: [8, { to: text, atLeast: uint }],
     snapshotStatus: [9, { to: text, state: oneOf(["sending", "done", "failed"]), index: uint }],
-    leaderRequest: [10, { epoch: uint, number: uint, request: leaderRequestCodec }],
-    leaderResponse: [11, { epoch: uint, number: uint, answer: leaderResponseCodec }],
+    leaderRequest: [10, { incarnation: uint, number: uint, request: leaderRequestCodec }],
+    leaderResponse: [11, { incarnation: uint, number: uint, answer: leaderResponseCodec }],
     piece: [12, { ...transfer, index: uint, requestSentAt: uint, offset: uint, data: bytes, end: endCodec }],
     pieceRequest: [13, { ...transfer, stored: uint, from: uint, to: uint, sentAt: uint }],
     transferEnded: [14, { ...transfer, index: uint }],
-    forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
-    batchLost: [21, { epoch: uint, round: uint }],
-    rollCall: [22, { epoch: uint, round: uint }],
-    present: [23, { epoch: uint, round: uint, isWorking: bool }],
+    forwarded: [20, { incarnation: uint, round: uint, sequence: uint }],
+    batchLost: [21, { incarnation: uint, round: uint }],
+    rollCall: [22, { incarnation: uint, round: uint }],
+    present: [23, { incarnation: uint, round: uint, isWorking: bool }],
     turn: [24, { stage: oneOf(["none", "due", "pausing"]), ticket: uint }],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [
@@ -149,7 +149,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
 export function replicaRecordCodec<L extends LogVocabulary>(record: Codec<L["Record"]>): Codec<ReplicaRecord<L>> {
   return union<ReplicaRecord<L>>({
     log: [1, { record }],
-    boot: [2, { epoch: uint }],
+    boot: [2, { incarnation: uint }],
     piece: [3, { first: bool, origin: originCodec, data: bytes }],
     discarded: [4, { reason: text }],
     committed: [9, { index: uint }],
