@@ -40,7 +40,7 @@ scenario("a survivor's backup does not repeat commands that its machine has stor
   const [a, b] = await started(membersOf(context, "ab"));
   await b.run((replica) => replica.snapshot());
   // This member's disk does not learn that the command is committed.
-  Object.defineProperty(b.replica!["parts"].group["replica"]["commitMark"], "onIdle", { value() {} });
+  Object.defineProperty(b.replica!["parts"].group["replica"]["storedCommit"], "onIdle", { value() {} });
   await execute(b, "x");
   b.ledger = structuredClone(b.machine!.state);
   a.stop();
@@ -168,7 +168,7 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
     await execute(b, "known to be committed");
     await sleep(1000);
     // This member's disk does not learn that the command is committed, so the backup must take it from the log.
-    Object.defineProperty(b.replica!["parts"].group["replica"]["commitMark"], "onIdle", { value() {} });
+    Object.defineProperty(b.replica!["parts"].group["replica"]["storedCommit"], "onIdle", { value() {} });
     await execute(b, "after the backup");
     a.members = {};
     startWith(a, early);

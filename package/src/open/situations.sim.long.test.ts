@@ -95,15 +95,15 @@ scenario("of two removals that are only safe alone, one is refused", async (cont
   const [a, b, c, d] = members as [Member, Member, Member, Member];
   await a.run((replica) => replica.transferLeadership("a"));
   d.stop();
-  // The second request leaves only when the first has been committed, but its roll call has counted the removed member.
+  // The second request leaves only when the first has been committed, but its readiness check has counted the removed member.
   const second = a.run(async (replica) => {
     const { group } = replica["parts"];
-    const rollCall = group.rollCall.bind(group);
-    group.rollCall = async (names: readonly string[], needed: number) => {
-      group.rollCall = rollCall;
-      const attendance = await rollCall(names, needed);
+    const checkReadiness = group.checkReadiness.bind(group);
+    group.checkReadiness = async (names: readonly string[], needed: number) => {
+      group.checkReadiness = checkReadiness;
+      const readiness = await checkReadiness(names, needed);
       await replica.removeMember(b.name);
-      return attendance;
+      return readiness;
     };
     await replica.removeMember(c.name);
   });

@@ -41,14 +41,14 @@ test("a cluster grows by one member", () => {
   // endregion
 });
 
-test("an engine plays the suite", () => {
+test("an engine passes the conformance suite", () => {
   // region: suite
   const raft: Engine<RaftVocabulary> = {
     name: "Raft",
     create: (_id, founding) => new Raft(leaderDefaults(founding)),
     checker: () => ({ check: () => undefined }),
     recoveryMs: 10_000,
-    livesOn: "clique",
+    needsLinks: "clique",
   };
   for (const scenario of conformance.slice(0, 1)) {
     scenario.play(raft, (options) => new Simulation<JournalVocabulary, JournalReplica>(options), 1);

@@ -22,7 +22,7 @@ import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 
 /** The state of a group after an entry of its log. */
-export interface Foundation {
+export interface FoundingState {
   readonly index: Index;
   readonly term: Term;
   /** The latest time in the log, in milliseconds since 1970; 0 if it has none. */
@@ -35,10 +35,10 @@ export interface Foundation {
  * @param onLost - Decides what to do about each value that cannot be read, because the old cluster has no member left
  *   to fetch it from.
  */
-export function openFoundation<L extends LogVocabulary, R>(
+export function openFoundingState<L extends LogVocabulary, R>(
   { execution, log }: Pick<Replica<L, R>, "execution" | "log">,
   onLost: OnLost,
-): Foundation {
+): FoundingState {
   const source = execution.snapshotForOthers(onLost);
   // A snapshot must cover at least one entry, so an empty log gets index 1 and term 1.
   const [index, term] = [Math.max(execution.applied, 1), Math.max(log.term, 1)];
@@ -63,19 +63,19 @@ export function* firstSnapshot(version: number, machine: SnapshotSource): Genera
  * them.
  * @throws MalformedInput if the pieces were not written by this kind of state machine.
  */
-export async function* changeFoundation(
+export async function* editSnapshot(
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   machine: StateMachine<unknown>,
   change: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   const sink = machine.receive();
-  let isOfMachine = false;
+  let isMachinePiece = false;
   for await (const piece of pieces) {
-    if (isOfMachine) sink.write(piece);
+    if (isMachinePiece) sink.write(piece);
     else yield piece;
     // A snapshot has the large values first, then one piece with the replica's own state, then the state machine's
     // pieces.
-    isOfMachine ||= !isValuePiece(piece);
+    isMachinePiece ||= !isValuePiece(piece);
   }
   sink.finish?.();
   machine.install(sink);
@@ -92,7 +92,7 @@ export async function* changeFoundation(
  * Describes a new replication group that starts from an existing state. Its log continues after that state's index and
  * term.
  */
-export interface NewGroup extends Pick<Foundation, "index" | "term"> {
+export interface NewGroup extends Pick<FoundingState, "index" | "term"> {
   readonly engine: EngineName;
   readonly voters: readonly NodeId[];
 }
@@ -109,10 +109,10 @@ export async function* foundingRecords(
   values: Values,
 ): AsyncGenerator<FoundingRecord, void> {
   const sink = new ValueSink(values);
-  let [first, isOfValues] = [true, true];
+  let [first, isInValues] = [true, true];
   for await (const piece of pieces) {
-    isOfValues &&= isValuePiece(piece);
-    const data = isOfValues ? sink.write(piece, false) : piece;
+    isInValues &&= isValuePiece(piece);
+    const data = isInValues ? sink.write(piece, false) : piece;
     yield { type: "piece", first, origin: undefined, data };
     first = false;
   }

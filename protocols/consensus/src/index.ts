@@ -1,11 +1,11 @@
 export { type Engine, type LogSettings } from "./engine.ts";
 export {
-  changeFoundation,
+  editSnapshot,
   firstSnapshot,
-  type Foundation,
+  type FoundingState,
   foundingRecords,
   type NewGroup,
-  openFoundation,
+  openFoundingState,
 } from "./founding.ts";
 export { type EngineName, engines, isEngineName, virtualLog, virtualLogPlaceholder } from "./engines.ts";
 export type { LeaderNote } from "./leader/context.ts";
@@ -34,7 +34,7 @@ export {
 } from "./membership/changes.ts";
 export type { Hierarchy } from "./membership/hierarchy.ts";
 export { isQuorum, members, reachedByQuorum } from "./membership/quorum.ts";
-export { ComparingReplica, NEW_DISK } from "./replica/comparing-replica.ts";
+export { NodeReplica, NEW_DISK } from "./replica/node-replica.ts";
 export { logLimits, REPLICA_DEFAULTS, type ReplicaConfig } from "./replica/config.ts";
 export {
   RowSnapshotSink,
@@ -50,7 +50,7 @@ export { Replica } from "./replica/replica.ts";
 export type { Applied, SnapshotSink, SnapshotSource, Preview, StateMachine } from "./replica/state-machine.ts";
 export { replicaMessageCodec, replicaRecordCodec, replicaPlaceholder } from "./replica/wire.ts";
 export type {
-  Attendance,
+  Readiness,
   Once,
   ReplicaNote,
   ReplicaOutput,

@@ -16,7 +16,7 @@ const VOTERS = ["a", "b", "c", "d", "e"] as const;
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 16);
 
 for (const [name, create] of Object.entries(logs)) {
-  test(`${name}: a report of a snapshot does not make an old leader commit entries after a new leader was elected`, () => {
+  test(`${name}: a late snapshotSent report does not make a deposed leader commit entries after a new leader was elected`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const decided = new Decided();
       const simulation: Logs = new Simulation({

@@ -1,5 +1,5 @@
 /**
- * A simulated replication group with the same layers as in production: a `ComparingReplica` on a log that can switch
+ * A simulated replication group with the same layers as in production: a `NodeReplica` on a log that can switch
  * engines. The state machine is a `Journal`.
  */
 
@@ -10,7 +10,7 @@ import { Simulation } from "@quorate/lab";
 
 import type { LogSettings } from "./engine.ts";
 import { type EngineName, virtualLog } from "./engines.ts";
-import { ComparingReplica } from "./replica/comparing-replica.ts";
+import { NodeReplica } from "./replica/node-replica.ts";
 import { REPLICA_DEFAULTS } from "./replica/config.ts";
 import { Journal } from "./replica/journal.ts";
 import type { ReadLevel, ReplicaVocabulary } from "./replica/messages.ts";
@@ -19,7 +19,7 @@ import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 export const ENGINE_NAMES: readonly EngineName[] = ["raft", "paxos", "zab"];
 
 type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
-type Member = ComparingReplica<VirtualLogVocabulary, number>;
+type Member = NodeReplica<VirtualLogVocabulary, number>;
 
 interface GroupOptions {
   readonly nodes?: readonly NodeId[];
@@ -50,7 +50,7 @@ export class SimulatedGroup {
     this.nodes = nodes;
     const config = { ...REPLICA_DEFAULTS, ...(seed % 2 === 1 && { checkpointBytes: 500 }) };
     const loses: SimulatedGroup["loses"] = (...all) => this.loses(...all);
-    class LossyMember extends ComparingReplica<VirtualLogVocabulary, number> {
+    class LossyMember extends NodeReplica<VirtualLogVocabulary, number> {
       override onMessage(ctx: Context<Vocabulary>, from: NodeId, m: Vocabulary["Message"]): void {
         if (!loses(from, ctx.self, m, this.urgent(m) === m)) super.onMessage(ctx, from, m);
       }

@@ -7,7 +7,7 @@
  */
 
 import {
-  ComparingReplica,
+  NodeReplica,
   type ReplicaConfig,
   type ValueDisk,
   type VirtualLog,
@@ -38,7 +38,7 @@ export interface NodeParts {
 }
 
 export class ServiceNode implements Process<NodeVocabulary> {
-  readonly replica: ComparingReplica<VirtualLogVocabulary, unknown>;
+  readonly replica: NodeReplica<VirtualLogVocabulary, unknown>;
   // `onStart` sets these four fields.
   host!: GatewayHost<AnyMachine>;
   private driver!: GroupDriver;
@@ -49,7 +49,7 @@ export class ServiceNode implements Process<NodeVocabulary> {
 
   constructor(parts: NodeParts) {
     this.parts = parts;
-    this.replica = new ComparingReplica(parts.log, parts.machine, parts.config);
+    this.replica = new NodeReplica(parts.log, parts.machine, parts.config);
     this.replica.execution.attach(parts.values);
   }
 

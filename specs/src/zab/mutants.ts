@@ -268,14 +268,14 @@ export class LostIsAbsent extends Zab {
   }
 }
 
-class AlwaysWhole extends History {
+class AlwaysIntact extends History {
   override get isWhole(): boolean {
     return true;
   }
 }
 
 export class LeadsWithLostEntries extends Zab {
-  override readonly log: History = new AlwaysWhole(this.configuration);
+  override readonly log: History = new AlwaysIntact(this.configuration);
 }
 
 export class TruncatesAfterLostEntry extends Zab {

@@ -6,7 +6,7 @@
  * would skip those changes. Raising the revision and compacting up to it prevents that.
  */
 
-import { changeFoundation } from "@quorate/consensus";
+import { editSnapshot } from "@quorate/consensus";
 import type { GroupState } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
 
@@ -35,7 +35,7 @@ export async function* bumpRevisions(
       yield group;
       continue;
     }
-    const pieces = changeFoundation(group.pieces, machine, () => machine.bumpRevision?.(amount));
+    const pieces = editSnapshot(group.pieces, machine, () => machine.bumpRevision?.(amount));
     yield { ...group, pieces };
   }
 }

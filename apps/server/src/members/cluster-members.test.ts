@@ -17,12 +17,12 @@ class FakeGroup {
   readonly failures: HostErrorData[] = [];
   members: Part[];
   leader: string | undefined = "n1";
-  /** The members that answer a roll call. */
+  /** The members that answer a readiness check. */
   running: readonly string[] = ["n1"];
   /** The index of the configuration. A change that is based on another one is refused, as by a real leader. */
   configurationIndex = 1;
-  /** Called when a roll call has been answered. */
-  onRollCall: () => void = () => {};
+  /** Called when a readiness check has been answered. */
+  onReadinessCheck: () => void = () => {};
 
   constructor(name: string, members: readonly Part[]) {
     this.name = name;
@@ -58,10 +58,10 @@ class FakeGroup {
     };
   }
 
-  async rollCall(names: readonly string[], needed: number) {
+  async checkReadiness(names: readonly string[], needed: number) {
     const absent = names.filter((name) => !this.running.includes(name));
-    this.onRollCall();
-    return { type: "attendance", hasMajority: names.length - absent.length >= needed, absent, unable: [] } as const;
+    this.onReadinessCheck();
+    return { type: "readiness", hasMajority: names.length - absent.length >= needed, absent, unready: [] } as const;
   }
 
   async reconfigure(
@@ -154,15 +154,15 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
   assert.equal((await unchecked(last).change([remove("n1")]))?.problem, "noVoters");
 });
 
-test("a removal is checked again if another member was removed after the roll call", async () => {
+test("a removal is checked again if another member was removed after the readiness check", async () => {
   const group = new FakeGroup(
     "a",
     ["n1", "n2", "n3", "n4"].map((name) => voter(name)),
   );
   group.running = ["n1", "n2", "n3"];
   let calls = 0;
-  group.onRollCall = () => {
-    // The first roll call checks all groups, and the second comes right before the change.
+  group.onReadinessCheck = () => {
+    // The first readiness check checks all groups, and the second comes right before the change.
     if (++calls !== 2) return;
     group.members = group.members.filter(({ node }) => node !== "n2");
     group.configurationIndex++;

@@ -30,7 +30,7 @@ export interface Refusal {
   readonly reason: string;
 }
 
-type AnyGroup = Pick<NodeGroup, "name" | "log" | "status" | "members" | "reconfigure" | "rollCall" | "transfer">;
+type AnyGroup = Pick<NodeGroup, "name" | "log" | "status" | "members" | "reconfigure" | "checkReadiness" | "transfer">;
 
 export interface ClusterMembersOptions {
   readonly self: string;
@@ -59,7 +59,7 @@ export interface ClusterMembersOptions {
 const PASSING_MS = 3000;
 const RETRY_MS = 100;
 const TRANSFER_MS = 2000;
-/** A roll call ends by itself. This limit is only for a group that has not started, and so never begins one. */
+/** A readiness check ends by itself. This limit is only for a group that has not started, and so never begins one. */
 const ROLL_CALL_MS = 60_000;
 
 const PASSING: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);

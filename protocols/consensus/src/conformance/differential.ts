@@ -138,7 +138,7 @@ class Run<L extends LogVocabulary> {
   }
 
   private open(): void {
-    const opened = this.persist("a", (node) => {
+    const opened = this.retry("a", (node) => {
       return this.cluster.ask(node, { type: "open", timeMs: this.cluster.simulation.now });
     });
     expect(opened.type === "opened", "a session is opened");
@@ -148,7 +148,7 @@ class Run<L extends LogVocabulary> {
   private write(node: NodeId): void {
     const once = { session: this.session, sequence: ++this.sequence };
     const command = encoded(`w${this.sequence}`);
-    const executed = this.persist(node, (at) => {
+    const executed = this.retry(node, (at) => {
       const timeMs = this.cluster.simulation.now;
       return this.cluster.ask(at, { type: "execute", command, timeMs, once });
     });
@@ -158,7 +158,7 @@ class Run<L extends LogVocabulary> {
 
   private read(node: NodeId): void {
     let reader = node;
-    const readable = this.persist(node, (at) => {
+    const readable = this.retry(node, (at) => {
       reader = at;
       return this.cluster.ask(at, { type: "read", level: "linearizable" });
     });
@@ -170,7 +170,7 @@ class Run<L extends LogVocabulary> {
    * Retries a request until it succeeds, first at `node` and then at random nodes. After six attempts, it heals all
    * faults.
    */
-  private persist(
+  private retry(
     node: NodeId,
     ask: (node: NodeId) => PendingResponse,
   ): Exclude<NonNullable<PendingResponse["response"]>, { type: "rejected" }> {

@@ -24,7 +24,7 @@ export interface Engine<L extends LogVocabulary> {
    * - `clique`: a majority of members can all reach each other (Raft, Zab).
    * - `star`: one node, the leader, can reach a majority (Multi-Paxos).
    */
-  readonly livesOn: "clique" | "star";
+  readonly needsLinks: "clique" | "star";
 }
 
 export interface InvariantCheck<L extends LogVocabulary> {

@@ -57,7 +57,7 @@ export function raftEngine(name: string, settings: Partial<LeaderSettings> = {})
     create: (_id, founding) => new Raft({ ...leaderDefaults(founding), ...settings }),
     checker: () => checkerOf(new InvariantChecker(raftInvariants())),
     recoveryMs: 10_000,
-    livesOn: "clique",
+    needsLinks: "clique",
   };
 }
 
@@ -67,7 +67,7 @@ export function paxosEngine(name: string, settings: Partial<MultiPaxosConfig> = 
     create: (_id, founding) => new MultiPaxos({ ...multiPaxosDefaults(founding), ...settings }),
     checker: () => checkerOf(new InvariantChecker(paxosInvariants())),
     recoveryMs: 10_000,
-    livesOn: "star",
+    needsLinks: "star",
   };
 }
 
@@ -77,7 +77,7 @@ export function zabEngine(name: string, settings: Partial<ZabConfig> = {}): Engi
     create: (_id, founding) => new Zab({ ...zabDefaults(founding), ...settings }),
     checker: () => checkerOf(new InvariantChecker(zabInvariants())),
     recoveryMs: 10_000,
-    livesOn: "clique",
+    needsLinks: "clique",
   };
 }
 

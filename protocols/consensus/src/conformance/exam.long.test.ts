@@ -94,7 +94,7 @@ for (const [Planted, title] of PLANTED) {
       // Turn off the engine's invariants, so that the suite has to find the bug from the responses to clients alone.
       checker: () => ({ check: () => undefined }),
       recoveryMs: 10_000,
-      livesOn: "clique",
+      needsLinks: "clique",
     };
     for (const scenario of conformance.filter((one) => one.name.startsWith(title))) {
       for (let seed = 1; seed <= scenario.seeds; seed++) {

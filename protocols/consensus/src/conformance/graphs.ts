@@ -48,14 +48,14 @@ function majorityOf(nodes: readonly NodeId[]): number {
 
 /** Whether the remaining links are enough for progress with this engine. */
 function canDecide<L extends LogVocabulary>(
-  { livesOn }: Engine<L>,
+  { needsLinks }: Engine<L>,
   nodes: readonly NodeId[],
   broken: readonly Link[],
 ): boolean {
   const cut = new Set(broken.flatMap(([from, to]) => [`${from} ${to}`, `${to} ${from}`]));
   const reaches = (a: NodeId, b: NodeId) => a === b || !cut.has(`${a} ${b}`);
   const majority = majorityOf(nodes);
-  if (livesOn === "star") {
+  if (needsLinks === "star") {
     return nodes.some((hub) => nodes.filter((node) => reaches(hub, node)).length >= majority);
   }
   for (let bits = 0; bits < 1 << nodes.length; bits++) {

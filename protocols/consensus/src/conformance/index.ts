@@ -20,4 +20,4 @@ export {
   type SimulatedCluster,
   type SimulationOptions,
 } from "./engine.ts";
-export { Shelf } from "../values/shelf.ts";
+export { BlobMap } from "../values/blob-map.ts";

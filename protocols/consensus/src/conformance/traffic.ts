@@ -82,7 +82,7 @@ const slowDisks: Scenario = {
 };
 
 /** A client with one session. It repeats each command at other nodes until it is answered. */
-class Persistent<L extends LogVocabulary> {
+class RetryingClient<L extends LogVocabulary> {
   readonly results: (readonly [command: string, line: number])[] = [];
   private readonly cluster: TestCluster<L>;
   private readonly name: string;
@@ -135,7 +135,7 @@ const sessions: Scenario = {
       conditions: randomFaults(seed),
       replica: { checkpointBytes: 400, keepBytes: 1 },
     });
-    const clients = ["x", "y"].map((name) => new Persistent(cluster, name));
+    const clients = ["x", "y"].map((name) => new RetryingClient(cluster, name));
     for (let i = 0; i < 250; i++) {
       for (const client of clients) client.go();
       cluster.injectFault();

@@ -47,7 +47,7 @@ function failsOverQuickly(group: SimulatedGroup): boolean {
 }
 
 for (const engine of ENGINE_NAMES) {
-  test(`on ${engine}, members that run for a twentieth of the time keep a leader, in ${SEEDS} runs`, () => {
+  test(`on ${engine}, members that get only 5% of the processor time keep a leader, in ${SEEDS} runs`, () => {
     for (let seed = 0; seed < SEEDS; seed++) {
       const group = new SimulatedGroup(engine, { seed, nodes: ["a", "b", "c", "d", "e"].slice(0, 3 + (seed % 3)) });
       const random = new Random(seed);

@@ -38,7 +38,7 @@ export const NEVER: number = -Infinity;
 const TRANSFER_PAUSE = 10;
 
 /** A leader that stepped down because it could not commit does not campaign for this many election timeouts. */
-export const ABSTENTION_TIMEOUTS = 10;
+export const NO_CAMPAIGN_TIMEOUTS = 10;
 
 /**
  * After a leader has stepped down because it could not commit, it counts as slow for this long. Nobody hands the
@@ -231,7 +231,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     if (!this.isQuorum(isActive)) return this.stepDown(ctx);
     if (this.watchCommits(ctx, leadership) && this.hasHealthyQuorum(leadership)) {
       this.suspectUntil = ctx.now + SUSPECT_MS;
-      return this.makeWay(ctx);
+      return this.stepDownStalled(ctx);
     }
     for (const progress of leadership.progress.values()) progress.beginPeriod();
     ctx.setTimer("quorum", this.timeoutMs);
@@ -286,9 +286,9 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
    * Steps down so that another member can lead. This node also sits out the next elections, because its log is the
    * longest and it would win again.
    */
-  protected makeWay(ctx: LeaderContext): void {
+  protected stepDownStalled(ctx: LeaderContext): void {
     this.stepDown(ctx, "cannotCommit");
-    ctx.setTimer("election", ABSTENTION_TIMEOUTS * this.config.electionMs);
+    ctx.setTimer("election", NO_CAMPAIGN_TIMEOUTS * this.config.electionMs);
   }
 
   /**

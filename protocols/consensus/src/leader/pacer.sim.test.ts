@@ -73,7 +73,7 @@ function meanMs(engine: EngineName, holdMs: number, ask: Question): number {
 }
 
 for (const engine of ENGINE_NAMES) {
-  test(`on ${engine}, a stream costs far fewer than two messages for each command, and reaches all members soon`, () => {
+  test(`on ${engine}, a stream of commands costs far fewer than two messages for each, and reaches all members soon`, () => {
     const { simulation, received, stream, isLevel } = countedGroup(engine);
     const writes = stream(200);
     simulation.runFor(ROUND_MS);
@@ -84,7 +84,7 @@ for (const engine of ENGINE_NAMES) {
     assert.ok(isLevel());
   });
 
-  test(`on ${engine}, nothing of a command that comes alone is held back`, () => {
+  test(`on ${engine}, the leader delays no message for a single command`, () => {
     const { simulation, stream, isLevel } = countedGroup(engine);
     for (let command = 0; command < 10; command++) {
       stream(1);
@@ -94,7 +94,7 @@ for (const engine of ENGINE_NAMES) {
     }
   });
 
-  test(`on ${engine}, another member takes over if one of the quorum falls silent`, () => {
+  test(`on ${engine}, the leader sends to another follower if one in its thrifty quorum falls silent`, () => {
     for (const follower of [0, 1]) {
       const { simulation, silent, stream, busiestFirst } = countedGroup(engine);
       stream(50);

@@ -49,7 +49,7 @@ export class Pacer {
     this.isSharing = false;
     if (lastIndex === this.lastIndex) return;
     const { now } = ctx;
-    // With half of the time, a stream shares its entries before the timer has to.
+    // Use half of `holdMs`, so that a steady stream sends its entries to all members before the timer fires.
     const periodMs = holdMs / 2;
     const isClose = now - this.grownAt < periodMs;
     [this.lastIndex, this.grownAt] = [lastIndex, now];

@@ -42,7 +42,7 @@ function count(group: SimulatedGroup, note: string): number {
 }
 
 for (const engine of ENGINE_NAMES) {
-  test(`on ${engine}, a leader whose large messages are lost reports it, and makes way for another, in ${SEEDS} runs`, () => {
+  test(`on ${engine}, a leader whose large messages are lost reports it, and steps down, in ${SEEDS} runs`, () => {
     for (let seed = 0; seed < SEEDS; seed++) {
       const nodes = seed % 3 === 2 ? ["a", "b", "c", "d", "e"] : ["a", "b", "c"];
       const group = new SimulatedGroup(engine, { seed, nodes, bytesPerMs: FAST });
@@ -76,7 +76,7 @@ for (const engine of ENGINE_NAMES) {
     assert.deepEqual(group.notes, []);
   });
 
-  test(`on ${engine}, a leader without reports of its driver keeps leading while a long queue moves`, () => {
+  test(`on ${engine}, a leader keeps leading while a long queue of entries drains, even without hints from its driver`, () => {
     const group = new SimulatedGroup(engine, { bytesPerMs: 10 });
     const writes = Array.from({ length: 40 }, () => {
       group.simulation.runFor(700);

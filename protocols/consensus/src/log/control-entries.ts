@@ -9,7 +9,7 @@ import { decode, invariant } from "@quorate/kernel";
 
 import { type Configuration, configurationCodec, type Entry, type Index, type SnapshotMeta } from "./entry.ts";
 
-interface Dated {
+interface IndexedConfiguration {
   /** Index of the entry with the configuration; 0 for the initial one. */
   readonly index: Index;
   readonly configuration: Configuration;
@@ -22,19 +22,19 @@ export class ControlEntries {
    */
   sealIndex: Index = 0;
   /** The known configurations in ascending order of index. Never empty. */
-  private configurations: Dated[];
+  private configurations: IndexedConfiguration[];
 
   constructor(initial: Configuration) {
     this.configurations = [{ index: 0, configuration: initial }];
   }
 
   /** The configuration in force. */
-  get last(): Dated {
+  get last(): IndexedConfiguration {
     return this.configurations.at(-1)!;
   }
 
   /** The configuration that was in force right after the entry at `index`. */
-  at(index: Index): Dated {
+  at(index: Index): IndexedConfiguration {
     const found = this.configurations.findLast((one) => one.index <= index);
     invariant(found !== undefined, `the configuration at ${index} is known`);
     return found;

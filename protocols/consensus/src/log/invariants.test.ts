@@ -15,7 +15,7 @@ function committed(term: number): ObservedLog {
   return { commitIndex: 1, log } as unknown as ObservedLog;
 }
 
-test("a violation has the words of its engine", () => {
+test("a violation's message uses the engine's own word for a term", () => {
   const [paxos, zab] = [paxosInvariants(), zabInvariants()].map(([first]) => {
     // The first invariant in each engine's list is State Machine Safety.
     const safety = first as Invariant<ObservedLog>;

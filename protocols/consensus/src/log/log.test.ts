@@ -93,7 +93,7 @@ test("§5.4.1: logs are compared by the last term, then by length", () => {
 
 const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 }).map((list) => list.toSorted((a, b) => a - b));
 
-test("a hint is the last index with a term that is not higher", () => {
+test("the conflict hint is the last index whose term is at most the given one", () => {
   fc.assert(
     fc.property(terms, fc.nat(14), fc.nat(5), fc.nat(12), (list, from, term, base) => {
       const log = logOf(...list);

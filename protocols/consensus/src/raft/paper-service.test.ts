@@ -134,7 +134,7 @@ test("raft-R24: compaction keeps some bytes of the log, and the entries after a 
   assert.equal(mebibytes, 249);
 });
 
-test("an image recovers the present log", () => {
+test("the records of a checkpoint recover the current log", () => {
   const harness = leader();
   harness.propose("x");
   harness.raft.compact(harness.raft.snapshotMeta(2), 1, Infinity);

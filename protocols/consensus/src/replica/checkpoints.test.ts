@@ -51,7 +51,7 @@ test("a checkpoint is due when the log has grown to the size of the state, and t
   assert.equal(checkpoints.isDue(100), true);
   checkpoints.begin();
   assert.equal(checkpoints.isDue(100), false);
-  checkpoints.hasten();
+  checkpoints.force();
   assert.equal(checkpoints.isDue(100), true);
 });
 
@@ -85,7 +85,7 @@ test("many small entries also make a checkpoint due", () => {
   assert.equal(checkpoints.isDue(1 << 30), false);
 });
 
-test("10,000 small entries stay in memory, and more beside a large state", () => {
+test("10,000 small entries stay in memory, and more if the state is large", () => {
   const checkpoints = new Checkpoints();
   const keptAfter = (entries: number): number | undefined => {
     for (let i = 0; i < entries; i++) checkpoints.logged(100);
@@ -98,7 +98,7 @@ test("10,000 small entries stay in memory, and more beside a large state", () =>
   assert.equal(keptAfter(10_000), REPLICA_DEFAULTS.keepBytes);
 });
 
-test("a single member drops the log in memory, others keep a part for those that lag", () => {
+test("a group of one member drops its log from memory, and a larger group keeps a part for lagging members", () => {
   const checkpoints = new Checkpoints();
   checkpoints.logged(17 << 20);
   assert.equal(checkpoints.shortenTo(TWO, REPLICA_DEFAULTS), REPLICA_DEFAULTS.keepBytes);
@@ -140,7 +140,7 @@ test("one checkpoint answers all waiting requests, and the others are rejected",
   assert.deepEqual(refused[0], { type: "checkpointRefused", waiting: made.length });
 });
 
-test("a short log that takes longer to replay than the state to read causes a checkpoint", () => {
+test("a checkpoint is due if a short log takes longer to replay than the state takes to load", () => {
   const checkpoints = new Checkpoints();
   const machine = { sizeBytes: 1000, replayBytes: 5000 };
   checkpoints.offered({ length: 1000 } as StateSource, machine);

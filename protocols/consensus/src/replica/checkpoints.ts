@@ -40,7 +40,7 @@ export class Checkpoints {
   /** Bytes of entries applied since the last checkpoint. */
   loggedBytes = 0;
   /** Whether the next checkpoint is due whatever the size of the log. */
-  private isHastened = false;
+  private isForced = false;
   /** Bytes of entries applied since the log in memory was last shortened. */
   private keptBytes = 0;
   /** Number of entries counted in `loggedBytes`. `keptEntries` counts those in `keptBytes`. */
@@ -100,8 +100,8 @@ export class Checkpoints {
   }
 
   /** Makes a checkpoint due at once. Used when a checkpoint would free much disk space, or one was abandoned. */
-  hasten(): void {
-    this.isHastened = true;
+  force(): void {
+    this.isForced = true;
   }
 
   /**
@@ -112,7 +112,7 @@ export class Checkpoints {
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
   isDue(minBytes: number, machine: Sized = {}): boolean {
-    if (this.requests.length > 0 || this.isHastened || machine.external?.wantsCheckpoint === true) return true;
+    if (this.requests.length > 0 || this.isForced || machine.external?.wantsCheckpoint === true) return true;
     if (this.loggedBytes >= minBytes && this.isSlowToReplay(machine)) return true;
     const lastBytes = this.lastBytes(machine);
     // Large values are stored in a separate file, which can grow fast even while the log stays small. Only a checkpoint
@@ -132,7 +132,7 @@ export class Checkpoints {
     return hasMany || this.loggedBytes >= MAX_LOG_FACTOR * Math.max(minBytes, this.lastBytes(machine));
   }
 
-  /** Size of the last checkpoint. An external state knows that in full while the driver is still reading the pieces. */
+  /** Size of the last checkpoint. An external state knows the size even before the driver has read all pieces. */
   private lastBytes({ external }: Sized): number {
     return external?.snapshotBytes ?? this.lastState?.length ?? 0;
   }
@@ -152,7 +152,7 @@ export class Checkpoints {
     const { requests } = this;
     this.requests = [];
     if (machine.external !== undefined) machine.external.wantsCheckpoint = false;
-    this.isHastened = false;
+    this.isForced = false;
     this.loggedBytes = 0;
     this.loggedEntries = 0;
     return requests;
@@ -167,7 +167,7 @@ export class Checkpoints {
 }
 
 /**
- * Yields the records of a checkpoint: the node's start count (incarnation), the state and the rest of the log. Each record is
+ * Yields the records of a checkpoint: the node's incarnation, the state and the rest of the log. Each record is
  * generated only when the driver reads it.
  */
 export class CheckpointRecords<L extends LogVocabulary> implements IterableIterator<ReplicaRecord<L>> {

@@ -40,16 +40,16 @@ export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {
  * The first byte of a log entry that changes the settings. An entry with commands cannot start with 0, because it
  * starts with the length of a node's name.
  */
-const MARK = 0;
+const SETTINGS_BYTE = 0;
 
 /** The data of an entry that changes the settings. */
 export function settingsEntry(settings: ClusterSettings): Uint8Array {
-  return Uint8Array.of(MARK, ...encode(clusterSettingsCodec, settings));
+  return Uint8Array.of(SETTINGS_BYTE, ...encode(clusterSettingsCodec, settings));
 }
 
 /** Decodes a settings entry. Returns `undefined` if `data` belongs to any other kind of entry. */
 export function readSettingsEntry(data: Uint8Array): ClusterSettings | undefined {
-  if (data[0] !== MARK || !decodes(clusterSettingsCodec, data.subarray(1))) return undefined;
+  if (data[0] !== SETTINGS_BYTE || !decodes(clusterSettingsCodec, data.subarray(1))) return undefined;
   return decode(clusterSettingsCodec, data.subarray(1));
 }
 

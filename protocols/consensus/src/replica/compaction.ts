@@ -14,7 +14,7 @@ import type { ReplicaConfig } from "./config.ts";
 import type { Execution } from "./execution.ts";
 import { LaggingMembers } from "./lagging-members.ts";
 import type { ReplicaVocabulary } from "./messages.ts";
-import type { Original } from "./outgoing.ts";
+import type { SnapshotOrigin } from "./outgoing-transfer.ts";
 import type { StateSource } from "./replicated-state.ts";
 
 /** How often a replica checks whether its large values have reached the disk. */
@@ -26,12 +26,12 @@ export const VALUES_POLL_MS = 2;
  */
 const COSTLY_WINDOWS = 32;
 
-type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly incarnation: number };
+type Parts<L extends LogVocabulary, R> = SnapshotOrigin<L, R> & { readonly incarnation: number };
 
 export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
   readonly lagging: LaggingMembers = new LaggingMembers();
-  /** Whether the other members leave it to this one to pause for a checkpoint now (replica-S31). */
+  /** Whether it is this member's turn to pause for a checkpoint (replica-S31). */
   hasTurn = true;
   /** Whether a checkpoint is due, but waits for {@link hasTurn}. */
   wantsTurn = false;
@@ -108,7 +108,7 @@ export class Compaction {
     if (this.opened === undefined) return;
     this.opened.source.close();
     this.opened = undefined;
-    this.checkpoints.hasten();
+    this.checkpoints.force();
   }
 
   /**
@@ -140,7 +140,7 @@ export class Compaction {
    * Returns the index after which entries should be kept, so that no lagging member needs a costly snapshot. `Infinity`
    * if snapshots are cheap.
    */
-  private neededAfter<L extends LogVocabulary, R>({ log, execution }: Original<L, R>, nowMs: number): Index {
+  private neededAfter<L extends LogVocabulary, R>({ log, execution }: SnapshotOrigin<L, R>, nowMs: number): Index {
     const { values, external } = execution.machine;
     const bytes = values?.sizes().usedBytes ?? external?.snapshotBytes ?? 0;
     const isCostly = bytes >= COSTLY_WINDOWS * this.config.transferBytes;

@@ -15,8 +15,8 @@ export interface ReplicaConfig {
   readonly waitingReads: number;
   /** Unanswered messages are sent again after a random delay between this time and twice this time. */
   readonly retryMs: number;
-  /** A roll call counts a member as absent after this many ticks of the retry timer. The first tick may come at once. */
-  readonly rollCallTicks: number;
+  /** A readiness check counts a member as absent after this many ticks of the retry timer. The first tick may come at once. */
+  readonly readinessTicks: number;
   /** Maximum entry bytes applied in one step. A higher value delays heartbeats. */
   readonly applyBytes: number;
   /**
@@ -40,7 +40,7 @@ export interface ReplicaConfig {
    * higher value saves that extra fsync when writes are rare. In return, a backup from the last surviving member may
    * lack the writes of this period.
    */
-  readonly commitMarkMs: number;
+  readonly storeCommitMs: number;
   /** Maximum number of client sessions. */
   readonly sessions: number;
 }
@@ -52,12 +52,12 @@ export const REPLICA_DEFAULTS: ReplicaConfig = Object.freeze({
   windowBytes: 16 << 20,
   waitingReads: 100_000,
   retryMs: 500,
-  rollCallTicks: 3,
+  readinessTicks: 3,
   applyBytes: 1 << 20,
   checkpointBytes: 64 << 20,
   keepBytes: 16 << 20,
   transferBytes: 2 << 20,
-  commitMarkMs: 100,
+  storeCommitMs: 100,
   sessions: 10_000,
 });
 

@@ -17,7 +17,7 @@ import { Lookahead, type OnOutcome } from "./lookahead.ts";
 import type { VersionedCommand } from "./external-state.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { outcomeCodec, ReplicatedState, StateSink, StateSource } from "./replicated-state.ts";
-import { type Admission, Sessions } from "./sessions.ts";
+import { type SequenceCheck, Sessions } from "./sessions.ts";
 import { Slices } from "./slices.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -27,7 +27,7 @@ const MIN_DONE = 4_096;
 /** A committed batch, and whether it was executed. */
 export interface Executed<R> {
   readonly batch: Batch;
-  readonly admission: Admission<Outcome<R>>["type"];
+  readonly check: SequenceCheck<Outcome<R>>["type"];
 }
 
 /**
@@ -68,7 +68,7 @@ export class Execution<R> {
    * nothing may use, until a snapshot replaces it (replica-S28).
    */
   isLost = false;
-  /** The state's recent digests. Only a `ComparingReplica` sets this. */
+  /** The state's recent digests. Only a `NodeReplica` sets this. */
   digests: Digests | undefined;
   private readonly outcome: Codec<Outcome<R>>;
   private readonly sessions: number;
@@ -150,7 +150,7 @@ export class Execution<R> {
   }
 
   /** Returns a large value that the command needs but the disk has lost, if there is one (replica-S22). */
-  lackOf(command: Uint8Array): ValueRef | undefined {
+  lostValueOf(command: Uint8Array): ValueRef | undefined {
     const { machine } = this;
     if (machine.checkCommand === undefined || !machine.values?.count) return undefined;
     try {
@@ -255,8 +255,8 @@ export class Execution<R> {
       const version = Math.max(settings.version, state.settings.version);
       state.settings = Object.freeze({ ...settings, version });
     }
-    const executed = batch && { batch, admission: this.admit(batch) };
-    if (executed?.admission === "next") {
+    const executed = batch && { batch, check: this.admit(batch) };
+    if (executed?.check === "next") {
       const running = { entry, batch: executed.batch, timeMs, outcomes: [], slices: undefined };
       return this.execute(running, onOutcome);
     }
@@ -332,7 +332,7 @@ export class Execution<R> {
     return commands;
   }
 
-  private admit(batch: Batch): Executed<R>["admission"] {
+  private admit(batch: Batch): Executed<R>["check"] {
     this.state.timeMs = Math.max(this.state.timeMs, batch.timeMs);
     return this.state.nodes.admitBatch(batch);
   }
@@ -346,7 +346,7 @@ export class Execution<R> {
     this.running = undefined;
     for (let offset = outcomes.length; offset < batch.items.length; offset++) {
       const item = batch.items[offset]!;
-      running.awaited = running.slices === undefined ? this.lackOf(item.command) : undefined;
+      running.awaited = running.slices === undefined ? this.lostValueOf(item.command) : undefined;
       if (running.awaited !== undefined) {
         this.running = running;
         return undefined;
@@ -365,7 +365,7 @@ export class Execution<R> {
     }
     this.state.nodes.record(batch.client, batch.sequence, batch.acknowledged, outcomes);
     this.digests?.applied(this.applied, running.timeMs, this.state.timeMs, this.machine);
-    return { batch, admission: "next" };
+    return { batch, check: "next" };
   }
 
   /**
@@ -396,9 +396,9 @@ export class Execution<R> {
       return { type: "opened", session: opened };
     }
     if (session !== "") {
-      const admission = state.clients.admit(session, 0, sequence);
-      if (admission.type === "repeated") return admission.results?.[0] ?? { type: "sessionLost" };
-      if (admission.type !== "next") return { type: "sessionLost" };
+      const check = state.clients.admit(session, 0, sequence);
+      if (check.type === "repeated") return check.results?.[0] ?? { type: "sessionLost" };
+      if (check.type !== "next") return { type: "sessionLost" };
     }
     const at = { index: this.applied, timeMs: state.timeMs, term, version: state.settings.version };
     const begun =
@@ -433,8 +433,8 @@ export class Execution<R> {
    * acknowledged them.
    */
   outcomesOf(client: NodeId, incarnation: number, sequence: number): readonly Outcome<R>[] | undefined {
-    const admission = this.state.nodes.admit(client, incarnation, sequence);
-    return admission.type === "repeated" ? (admission.results ?? []) : undefined;
+    const check = this.state.nodes.admit(client, incarnation, sequence);
+    return check.type === "repeated" ? (check.results ?? []) : undefined;
   }
 
   // Snapshots.

@@ -45,8 +45,8 @@ export interface ExternalState {
 /** A machine counts as stalled after this many report intervals in which it had work, but made no progress. */
 const STALLED_INTERVALS = 3;
 
-/** After this many, it loses its turn for a snapshot. A snapshot may well take longer than a stall before its first byte. */
-const GIVEN_UP_INTERVALS = 60;
+/** After this many such intervals, a machine counts as hung, and loses its turn for a snapshot. A snapshot may well take longer than a stall before its first byte. */
+const HUNG_INTERVALS = 60;
 
 /** Notices a machine that hangs, for example because its database does (replica-S30). */
 export class ProgressWatch {
@@ -57,8 +57,8 @@ export class ProgressWatch {
     return this.intervals >= STALLED_INTERVALS;
   }
 
-  get isGivenUp(): boolean {
-    return this.intervals >= GIVEN_UP_INTERVALS;
+  get isHung(): boolean {
+    return this.intervals >= HUNG_INTERVALS;
   }
 
   /** Called once in each report interval, with {@link ExternalState.progress}. */

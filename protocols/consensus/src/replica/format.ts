@@ -9,7 +9,7 @@ import type { DataText } from "../log/format.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { OPEN_SESSION, readBatch } from "./batch.ts";
 import {
-  isMark,
+  isProbe,
   type ReplicaMessage,
   type ReplicaNote,
   type ReplicaOutput,
@@ -74,7 +74,7 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
     case "readAt":
       return `readAt incarnation ${m.incarnation} round ${m.round} index ${m.index}`;
     case "piece": {
-      if (isMark(m)) return `mark in the pieces of ${m.index}`;
+      if (isProbe(m)) return `loss probe in the pieces of ${m.index}`;
       const { meta } = m.end ?? {};
       const what = meta ? `end of ${meta.index}@${meta.term}` : `${m.data.length} bytes`;
       return `piece of ${m.index} at ${m.offset}: ${what}`;
@@ -96,10 +96,10 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `valueRequest for ${m.id} at ${m.offset}`;
     case "valuePart":
       return `valuePart of ${m.id}: ${m.part ? `${m.part.data.length} bytes at ${m.offset}` : "no copy"}`;
-    case "rollCall":
-      return `rollCall ${m.round}`;
-    case "present":
-      return `present in rollCall ${m.round}${m.isWorking ? "" : ", but not working"}`;
+    case "readinessCheck":
+      return `readinessCheck ${m.round}`;
+    case "readinessReply":
+      return `readinessReply ${m.round}: ${m.isReady ? "ready" : "not ready"}`;
     case "turn":
       return `turn: ${m.stage} with ticket ${m.ticket}`;
     case "report":
@@ -143,8 +143,8 @@ function responseText<L extends LogVocabulary, P extends OrderedLog<L>, R>(
       return `readable at ${r.index}`;
     case "valueLost":
       return `not proposed: ${r.reason}`;
-    case "attendance":
-      return r.hasMajority ? "a majority works" : `no majority works: not ${[...r.absent, ...r.unable].join(", ")}`;
+    case "readiness":
+      return r.hasMajority ? "a majority is ready" : `no majority is ready: not ${[...r.absent, ...r.unready].join(", ")}`;
     case "noted":
       return "noted";
     case "checkpointed":

@@ -12,7 +12,7 @@ import type { Index } from "../log/entry.ts";
 import type { PeerStatus } from "../log/ordered-log.ts";
 
 /** The leader stops keeping entries for a member that has made no progress for this long. */
-const PATIENCE_MS = 60_000;
+const STALL_MS = 60_000;
 
 export class LaggingMembers {
   /** For each member, the last log index that it has, and when the leader first saw it at that index. */
@@ -34,7 +34,7 @@ export class LaggingMembers {
     const needed = peers.map(({ node, match }) => {
       this.onProgress(node, match, nowMs);
       const reached = this.reached.get(node);
-      return reached !== undefined && nowMs - reached.atMs < PATIENCE_MS ? reached.index : Infinity;
+      return reached !== undefined && nowMs - reached.atMs < STALL_MS ? reached.index : Infinity;
     });
     return Math.min(...needed);
   }

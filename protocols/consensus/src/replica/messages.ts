@@ -36,12 +36,12 @@ export type ReplicaRequest =
   | { readonly type: "read"; readonly level: ReadLevel }
   | { readonly type: "checkpoint" }
   /**
-   * Makes a `ComparingReplica` discard its state and fetch another member's. Rejected as `stale` if no member has a
+   * Makes a `NodeReplica` discard its state and fetch another member's. Rejected as `stale` if no member has a
    * usable state.
    */
   | { readonly type: "refresh"; readonly reason: string }
-  /** Makes a `ComparingReplica` ask these members whether they work, until `needed` of them do (replica-S33). */
-  | { readonly type: "rollCall"; readonly members: readonly NodeId[]; readonly needed: number }
+  /** Makes a `NodeReplica` ask these members whether they are ready, until `needed` of them are (replica-S33). */
+  | { readonly type: "readinessCheck"; readonly members: readonly NodeId[]; readonly needed: number }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
 
@@ -80,20 +80,20 @@ export type ReplicaResponse<Result> =
    * copy.
    */
   | { readonly type: "valueLost"; readonly reason: string }
-  | Attendance
+  | Readiness
   /** Acknowledges `health`, `arriving` and `refresh`. */
   | { readonly type: "noted" }
   | LeaderResponse;
 
-/** The result of a roll call among some members. */
-export interface Attendance {
-  readonly type: "attendance";
-  /** Whether as many of them work as are needed. If so, the lists may be incomplete. */
+/** The result of a readiness check among some members. */
+export interface Readiness {
+  readonly type: "readiness";
+  /** Whether as many of them are ready as are needed. If so, the lists may be incomplete. */
   readonly hasMajority: boolean;
   /** The members that have not answered. */
   readonly absent: readonly NodeId[];
   /** The members that have answered, but have no leader, no usable state, or a machine that hangs. */
-  readonly unable: readonly NodeId[];
+  readonly unready: readonly NodeId[];
 }
 
 export type ReplicaOutput =
@@ -157,15 +157,15 @@ export interface Report extends Quotas {
 }
 
 /** Asks a member whether it can serve clients. The answer repeats `incarnation` and `round`, so that an old one is not counted. */
-export interface RollCall {
-  readonly type: "rollCall";
+export interface ReadinessCheck {
+  readonly type: "readinessCheck";
   readonly incarnation: number;
   readonly round: number;
 }
 
-export interface Present extends Omit<RollCall, "type"> {
-  readonly type: "present";
-  readonly isWorking: boolean;
+export interface ReadinessReply extends Omit<ReadinessCheck, "type"> {
+  readonly type: "readinessReply";
+  readonly isReady: boolean;
 }
 
 /** Announces that the sender's checkpoint is due, that its machine is pausing for a snapshot, or neither. */
@@ -212,12 +212,12 @@ export interface Piece {
 }
 
 /**
- * A probe for lost snapshot pieces, called a mark. It is an empty piece that is sent after the real ones. When it
+ * A probe for lost snapshot pieces. It is an empty piece that is sent after the real ones. When it
  * arrives, any earlier piece that is still missing must have been lost.
  */
-export const MARK: Piece = { offset: Number.MAX_SAFE_INTEGER, data: new Uint8Array(0), end: undefined };
+export const PROBE: Piece = { offset: Number.MAX_SAFE_INTEGER, data: new Uint8Array(0), end: undefined };
 
-export function isMark({ data, end }: Piece): boolean {
+export function isProbe({ data, end }: Piece): boolean {
   return data.length === 0 && end === undefined;
 }
 
@@ -279,8 +279,8 @@ export type ReplicaPeerMessage =
       readonly answer: LeaderResponse;
     }
   | Report
-  | RollCall
-  | Present
+  | ReadinessCheck
+  | ReadinessReply
   | SnapshotTurn
   | ValueRequest
   | ValuePart
@@ -289,7 +289,7 @@ export type ReplicaPeerMessage =
    * The receiver of a snapshot requests the pieces whose offsets are at least `from` and below `to`. It has all bytes
    * before `stored` on its disk.
    *
-   * An empty range has two special meanings. Normally it requests a probe for lost pieces ({@link MARK}). If `sentAt`
+   * An empty range has two special meanings. Normally it requests a probe for lost pieces ({@link PROBE}). If `sentAt`
    * is 0, it says that the receiver is busy with another snapshot.
    */
   | ({
@@ -355,7 +355,7 @@ export type ReplicaRecord<L extends LogVocabulary> =
 
 export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Message: ReplicaMessage<L>;
-  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values" | "commitMark" | "turn";
+  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values" | "storeCommit" | "turn";
   Record: ReplicaRecord<L>;
   Request: ReplicaRequest;
   Response: ReplicaResponse<Result>;

@@ -141,7 +141,7 @@ test("a batch that was applied before it was sent is not sent", () => {
   assert.deepEqual(drain(outbox), [3]);
 });
 
-test("a batch contains the last applied one at the time it was closed", () => {
+test("a batch acknowledges the last batch that was applied when it was closed", () => {
   const outbox = filled(1);
   outbox.settle(1);
   add(outbox, 2);

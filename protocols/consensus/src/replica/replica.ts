@@ -51,7 +51,7 @@ import type {
   TransferId,
 } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
-import { beginningOf } from "./outgoing.ts";
+import { beginningOf } from "./outgoing-transfer.ts";
 import { Reads } from "./reads.ts";
 import type { StateSink } from "./replicated-state.ts";
 import { answerer, settleExecuted, settleRestored } from "./settlement.ts";
@@ -209,7 +209,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         if (this.isCongested && this.log.urgent?.(message.message) === undefined) return;
         return this.log.onMessage(this.logContext(ctx), from, message.message);
       case "forward": {
-        this.report(ctx, { type: "waiting", at: from });
+        this.tellLog(ctx, { type: "waiting", at: from });
         const batch = readBatch(message.batch);
         if (batch && this.execution.knows(batch)) return this.propose(ctx, batch, message.batch);
         return ctx.note({ type: "batchRejected", from });
@@ -223,15 +223,15 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "batchLost":
         return message.incarnation === this.incarnation ? this.outbox.reportLoss(message.round) : undefined;
       case "report":
-      case "rollCall":
-      case "present":
+      case "readinessCheck":
+      case "readinessReply":
       case "turn":
       case "valueRequest":
       case "valuePart":
         return;
       case "readIndex": {
         const { incarnation, round } = message;
-        this.report(ctx, { type: "waiting", at: from });
+        this.tellLog(ctx, { type: "waiting", at: from });
         // Only a leader answers. The sender repeats the request when it has found the leader.
         if (this.log.role === "leader") this.reads.addPeer({ peer: from, incarnation, round });
         return;
@@ -253,7 +253,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         if (!this.sender.accepts(ctx, from, message, this.applied)) return;
         return this.sendSnapshot(ctx, message.to, from);
       default:
-        return this.report(ctx, this.sender.onMessage(ctx, from, message));
+        return this.tellLog(ctx, this.sender.onMessage(ctx, from, message));
     }
   }
 
@@ -265,7 +265,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.outbox.checkIfStuck(ctx, this.leader);
     this.reads.repeatIfStuck();
     this.receiver.repeat(ctx);
-    for (const request of this.sender.repeat(ctx)) this.report(ctx, request);
+    for (const request of this.sender.repeat(ctx)) this.tellLog(ctx, request);
     ctx.setTimer("retry", this.config.retryMs, this.config.retryMs);
   }
 
@@ -286,11 +286,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         return this.leaderRequests.forward(ctx, this.incarnation, leader, id, request);
       }
       case "refresh":
-      case "rollCall":
+      case "readinessCheck":
         return this.reject(ctx, id, "unsupported");
       case "health":
       case "arriving":
-        this.report(ctx, request);
+        this.tellLog(ctx, request);
         return ctx.replyEagerly(id, { type: "noted" });
       case "checkpoint": {
         const { checkpoints } = this.compaction;
@@ -320,7 +320,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.log.onIdle?.(this.logContext(ctx));
     const { execution, sender } = this;
     if (execution.checkValues() && !execution.isUnfinished && !execution.isLost) this.serveReads(ctx);
-    for (const request of sender.follow(ctx, this)) this.report(ctx, request);
+    for (const request of sender.follow(ctx, this)) this.tellLog(ctx, request);
     this.compaction.onIdle(ctx, this, sender.oldestIndex, this.receiver.isReceiving);
   }
 
@@ -391,7 +391,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     // sent it will send it again (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;
     const executed = this.execution.lastOf(batch.client, batch.incarnation);
-    if (this.proposed.admits(batch, executed)) this.ask(ctx, PROPOSAL, { type: "propose", data });
+    if (this.proposed.admits(batch, executed)) this.askLog(ctx, PROPOSAL, { type: "propose", data });
   }
 
   /** Requests one read index for all reads that arrived in this turn of the event loop (replica-S4). */
@@ -406,7 +406,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       if (!this.reads.isWaiting(level)) continue;
       const request = ++this.requests;
       this.reads.begin(request, level);
-      this.ask(ctx, request, { type: "read", level });
+      this.askLog(ctx, request, { type: "read", level });
     }
   }
 
@@ -415,7 +415,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (requester.type === "peer" && this.leaderRequests.isFull) return;
     const id = ++this.requests;
     this.leaderRequests.wait(id, requester);
-    this.ask(ctx, id, request);
+    this.askLog(ctx, id, request);
   }
 
   // The interface to the embedded log.
@@ -424,16 +424,16 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return new Embedded<ReplicaVocabulary<L, R>, L>(ctx, this);
   }
 
-  private ask(ctx: Ctx<L, R>, id: RequestId, request: LogRequest): void {
+  private askLog(ctx: Ctx<L, R>, id: RequestId, request: LogRequest): void {
     this.log.onRequest?.(this.logContext(ctx), id, request);
   }
 
   /** Sends the log a request, and ignores the response. */
-  protected report(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
+  protected tellLog(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
     const { lagging } = this.compaction;
     if (request?.type === "snapshotSent" && (this.machine.values ?? this.machine.external) !== undefined)
       lagging.onProgress(request.to, request.index, ctx.now);
-    if (request !== undefined) this.ask(ctx, ++this.requests, request);
+    if (request !== undefined) this.askLog(ctx, ++this.requests, request);
   }
 
   output(ctx: Ctx<L, R>, value: LogOutput): void {
@@ -536,7 +536,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (received === undefined) return;
     const { meta, senderTerm, state } = received;
     this.pending = { origin: undefined, state };
-    this.report(ctx, { type: "install", meta, senderTerm });
+    this.tellLog(ctx, { type: "install", meta, senderTerm });
     this.endTransfer(ctx, from, message);
   }
 
@@ -551,7 +551,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.install(meta);
     // Write the next checkpoint early. Until then, the installed snapshot takes up space on disk twice.
     this.compaction.abandon();
-    this.compaction.checkpoints.hasten();
+    this.compaction.checkpoints.force();
     this.renewSessionIfLost(ctx);
     settleRestored(ctx, this.outbox, this.execution);
     this.endIfSealed(ctx);

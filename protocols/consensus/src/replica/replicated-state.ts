@@ -166,7 +166,7 @@ export class StateSink<Result> {
    * the bytes that were sent.
    */
   get isResumable(): boolean {
-    return this.valueSink?.isOfFile !== true;
+    return this.valueSink?.refersToFile !== true;
   }
 
   /**

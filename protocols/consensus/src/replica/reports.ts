@@ -13,7 +13,7 @@ import type { Report } from "./messages.ts";
 /** A member's status report is dropped after this many reporting intervals without a newer one. */
 const MAX_AGE = 4;
 
-export type Verdict =
+export type Comparison =
   /** This replica's state checksum is not disputed: no voter is known to have another one, or only a minority has. */
   | { readonly type: "agreed" }
   /**
@@ -82,8 +82,8 @@ export class Reports {
   }
 
   /** Compares the digests of this replica with those of the voters, the newest first (replica-S16). */
-  verdict(own: Own, { voters }: Configuration): Verdict {
-    let verdict: Verdict = { type: "agreed" };
+  compare(own: Own, { voters }: Configuration): Comparison {
+    let result: Comparison = { type: "agreed" };
     for (const { index, value } of own[1].digests) {
       const values = voters.map((voter) => {
         return this.of(voter, own)?.digests.find((each) => each.index === index)?.value;
@@ -94,9 +94,9 @@ export class Reports {
         return { type: "outvoted", index, others: voters.filter((_, i) => values[i] === majority) };
       }
       const others = voters.filter((_, i) => (values[i] ?? value) !== value);
-      if (others.length > 0) verdict = { type: "disputed", index, others };
+      if (others.length > 0) result = { type: "disputed", index, others };
     }
-    return verdict;
+    return result;
   }
 
   private of(member: NodeId, [self, report]: Own): Report | undefined {

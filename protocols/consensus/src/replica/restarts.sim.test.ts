@@ -49,7 +49,7 @@ for (const engine of ENGINE_NAMES) {
     assert.equal(read.length, 20);
   });
 
-  test(`on ${engine}, a member does not go back behind entries that it showed before its own disk had them`, () => {
+  test(`on ${engine}, local reads after a restart still see the entries that a member served before they were on its disk`, () => {
     const group = new SimulatedGroup(engine);
     const { simulation, leader } = group;
     simulation.stall(leader);

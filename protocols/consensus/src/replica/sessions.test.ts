@@ -28,8 +28,8 @@ test("batches of a session are executed in order, each once", () => {
 test("a batch of an earlier incarnation or an evicted session is rejected as outdated", () => {
   const sessions = new Sessions<number>(10);
   sessions.open("s", 3);
-  for (const incarnation of [2, 4]) assert.equal(sessions.admit("s", incarnation, 1).type, "outlived");
-  assert.equal(sessions.admit("t", 3, 1).type, "outlived");
+  for (const incarnation of [2, 4]) assert.equal(sessions.admit("s", incarnation, 1).type, "expired");
+  assert.equal(sessions.admit("t", 3, 1).type, "expired");
   assert.deepEqual([sessions.incarnationOf("s"), sessions.incarnationOf("t")], [3, -1]);
 });
 
@@ -66,7 +66,7 @@ class SlowSessions {
 
   admit(name: string, incarnation: number, sequence: number): unknown {
     const session = this.list.find((one) => one.name === name && one.incarnation === incarnation);
-    if (session === undefined) return { type: "outlived" };
+    if (session === undefined) return { type: "expired" };
     const found = session.done.find((one) => one.sequence === sequence);
     if (found !== undefined) {
       return { type: "repeated", results: found.acknowledged ? undefined : [found.result] };
@@ -97,9 +97,9 @@ test("sessions behave like a simple list of them, for any batches in any order",
         } else if (kind === 3) {
           sessions = copyOf(sessions, more + 1);
         } else {
-          const admission = sessions.admit(client, incarnation, sequence);
-          assert.deepEqual(admission, slow.admit(client, incarnation, sequence));
-          if (admission.type !== "next") continue;
+          const check = sessions.admit(client, incarnation, sequence);
+          assert.deepEqual(check, slow.admit(client, incarnation, sequence));
+          if (check.type !== "next") continue;
           sessions.record(client, sequence, acknowledged, [++results]);
           slow.record(client, sequence, acknowledged, results);
         }
@@ -155,8 +155,8 @@ test("a snapshot leaves out results that would make it too large", () => {
   const copy = new Sessions<Uint8Array>(10);
   copy.read(new Reader(writer.view()), bytes);
   const counts = ["a", "b"].map((name) => {
-    const admission = copy.admit(name, 0, 1);
-    return admission.type === "repeated" ? admission.results?.length : undefined;
+    const check = copy.admit(name, 0, 1);
+    return check.type === "repeated" ? check.results?.length : undefined;
   });
   assert.deepEqual(counts, [1, 0]);
 });

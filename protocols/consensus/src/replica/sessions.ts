@@ -18,11 +18,11 @@ import type { Batch } from "./batch.ts";
  */
 const MAX_RESULT_BYTES = 16 << 20;
 
-export type Admission<Result> =
+export type SequenceCheck<Result> =
   | { readonly type: "next" }
   | { readonly type: "repeated"; readonly results: readonly Result[] | undefined }
   | { readonly type: "early" }
-  | { readonly type: "outlived" };
+  | { readonly type: "expired" };
 
 interface Session<Result> {
   /** The client's incarnation: how many times it has started. A new incarnation ends the previous one. */
@@ -66,9 +66,9 @@ export class Sessions<Result> {
   }
 
   /** Decides whether to execute a batch. Every replica reaches the same decision. */
-  admit(name: string, incarnation: number, sequence: number): Admission<Result> {
+  admit(name: string, incarnation: number, sequence: number): SequenceCheck<Result> {
     const session = this.sessions.get(name);
-    if (session === undefined || session.incarnation !== incarnation) return { type: "outlived" };
+    if (session === undefined || session.incarnation !== incarnation) return { type: "expired" };
     if (sequence === session.last + 1) return { type: "next" };
     if (sequence > session.last) return { type: "early" };
     return { type: "repeated", results: session.results.get(sequence) };
@@ -78,7 +78,7 @@ export class Sessions<Result> {
    * Like {@link admit}, but for a batch from a cluster node. After each start of that node, its batch number 1 opens a
    * new session (replica-S2). A later batch that arrives before number 1 is classified as `early`.
    */
-  admitBatch({ client, incarnation, sequence }: Batch): Admission<Result>["type"] {
+  admitBatch({ client, incarnation, sequence }: Batch): SequenceCheck<Result>["type"] {
     const isNew = incarnation > this.incarnationOf(client);
     if (isNew && sequence > 1) return "early";
     if (isNew) this.open(client, incarnation);

@@ -23,13 +23,13 @@ export function answerer<R>(ctx: Ctx<R>, outbox: Outbox): OnOutcome<R> {
 
 /** Updates the outbox after a committed batch was executed or skipped. Batches of other nodes are ignored. */
 export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Executed<R>): void {
-  const { batch, admission } = executed;
+  const { batch, check } = executed;
   if (batch.client !== ctx.self || batch.incarnation !== outbox.incarnation) return;
-  if (admission === "next") outbox.settle(batch.sequence);
-  else if (admission === "outlived") answer(ctx, outbox, batch.sequence, []);
+  if (check === "next") outbox.settle(batch.sequence);
+  else if (check === "expired") answer(ctx, outbox, batch.sequence, []);
   // This batch was committed before its predecessor, so the predecessor was lost. Resend it and all later batches, in
   // order (replica-S3).
-  else if (admission === "early") outbox.reportGap();
+  else if (check === "early") outbox.reportGap();
 }
 
 /**

@@ -13,14 +13,14 @@ import type { PartContext, ReplicaPeerMessage } from "./messages.ts";
  * The leader can delegate a snapshot transfer to a follower. If that follower is silent for this many ticks of the
  * retry timer, the leader sends the snapshot itself.
  */
-const MAX_QUIET_TURNS = 4;
+const MAX_QUIET_TICKS = 4;
 
 interface Delegated {
   readonly sender: NodeId;
   /** The snapshot's last index. The leader keeps the entries after it for the receiver. */
   index: Index;
   /** Ticks of the retry timer since the sender's last message. */
-  quietTurns: number;
+  quietTicks: number;
 }
 
 export class SnapshotDelegation {
@@ -41,7 +41,7 @@ export class SnapshotDelegation {
     const [sender = ctx.self] = this.delegated.has(to) ? [] : sources;
     this.delegated.delete(to);
     if (sender === ctx.self) return false;
-    this.delegated.set(to, { sender, index: atLeast, quietTurns: 0 });
+    this.delegated.set(to, { sender, index: atLeast, quietTicks: 0 });
     ctx.sendEagerly(sender, { type: "sendSnapshot", to, atLeast });
     return true;
   }
@@ -56,7 +56,7 @@ export class SnapshotDelegation {
   ): LogRequest | undefined {
     const delegated = this.delegated.get(to);
     if (delegated?.sender !== from) return undefined;
-    delegated.quietTurns = 0;
+    delegated.quietTicks = 0;
     if (state === "failed") return failed(to, delegated);
     if (state === "sending") {
       delegated.index = index;
@@ -72,7 +72,7 @@ export class SnapshotDelegation {
    */
   repeat(): readonly LogRequest[] {
     return [...this.delegated]
-      .filter(([, delegated]) => ++delegated.quietTurns > MAX_QUIET_TURNS)
+      .filter(([, delegated]) => ++delegated.quietTicks > MAX_QUIET_TICKS)
       .map(([to, delegated]) => failed(to, delegated));
   }
 

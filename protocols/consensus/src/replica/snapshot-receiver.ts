@@ -5,8 +5,8 @@
  * the write-ahead log (replica-S21).
  *
  * A timeout cannot tell lost pieces from pieces that are queued on a slow link, and resending would slow that link
- * further. So the receiver regularly requests a *mark*, an empty piece that queues behind the real ones. Only pieces
- * that are still missing when the mark arrives count as lost.
+ * further. So the receiver regularly requests a *loss probe*, an empty piece that queues behind the real ones. Only pieces
+ * that are still missing when the probe arrives count as lost.
  */
 
 import { demand, MalformedInput, type NodeId, Reader, uint } from "@quorate/kernel";
@@ -14,7 +14,7 @@ import { demand, MalformedInput, type NodeId, Reader, uint } from "@quorate/kern
 import { type Index, ORDINALS, type SnapshotMeta, type Term } from "../log/entry.ts";
 import type { Values } from "../values/values.ts";
 import {
-  isMark,
+  isProbe,
   type PartContext,
   type Piece,
   type PieceMessage,
@@ -23,14 +23,14 @@ import {
 } from "./messages.ts";
 
 /** After this many ticks of the retry timer without a piece, another sender may replace the current one. */
-const STALLED_TURNS = 4;
+const STALLED_TICKS = 4;
 /** After this many ticks of the retry timer without a piece, the transfer is dropped. */
-const MAX_QUIET_TURNS = 20;
+const MAX_QUIET_TICKS = 20;
 /**
- * Interval between requests for a mark, the empty piece that reveals losses. The requests also show the sender that the
+ * Interval between requests for a loss probe, the empty piece that reveals losses. The requests also show the sender that the
  * transfer is alive.
  */
-const MARK_MS = 100;
+const PROBE_MS = 100;
 /** The receiver reports its progress each time this many more bytes have arrived. */
 const NOTE_BYTES = 128 << 20;
 
@@ -59,13 +59,13 @@ interface Incoming<State> {
   /** Pieces before this offset were requested. */
   requested: number;
   /**
-   * The oldest probe for lost pieces (a "mark") that the sender has not answered yet. `sentAt` is when the receiver
+   * The oldest probe for lost pieces that the sender has not answered yet. `sentAt` is when the receiver
    * asked for it. All pieces before the offset `requested` had been requested by then, and so should arrive before the
    * probe.
    */
-  mark: { readonly sentAt: number; readonly requested: number } | undefined;
+  probe: { readonly sentAt: number; readonly requested: number } | undefined;
   /** Ticks of the retry timer since anything last arrived from the snapshot's sender. */
-  quietTurns: number;
+  quietTicks: number;
 }
 
 export interface ReceivedSnapshot<State> {
@@ -97,8 +97,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   /** Begins a transfer, or continues one after a restart with the recovered `state`. */
   begin(ctx: PartContext, id: TransferId, state: State): void {
     this.incoming?.state.discard();
-    this.incoming = { id, state, early: new Map(), requested: state.length, mark: undefined, quietTurns: 0 };
-    ctx.setTimer("pieces", MARK_MS);
+    this.incoming = { id, state, early: new Map(), requested: state.length, probe: undefined, quietTicks: 0 };
+    ctx.setTimer("pieces", PROBE_MS);
     if (state.length > 0) this.requestNext(ctx, this.incoming);
   }
 
@@ -137,7 +137,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   private isReplaceableBy({ node, incarnation, stream }: TransferId): boolean {
-    if (this.incoming === undefined || this.incoming.quietTurns >= STALLED_TURNS) return true;
+    if (this.incoming === undefined || this.incoming.quietTicks >= STALLED_TICKS) return true;
     // A sender that begins a new transfer has dropped its earlier ones.
     const { id } = this.incoming;
     return node === id.node && (incarnation > id.incarnation || (incarnation === id.incarnation && stream > id.stream));
@@ -146,9 +146,9 @@ export class SnapshotReceiver<State extends StateBuilder> {
   private add(ctx: PartContext, incoming: Incoming<State>, piece: PieceMessage): ReceivedSnapshot<State> | undefined {
     const { state, early } = incoming;
     const { offset } = piece;
-    incoming.quietTurns = 0;
+    incoming.quietTicks = 0;
     const isInWindow = offset >= state.length && offset < state.length + this.windowBytes;
-    if (isMark(piece)) this.onMark(ctx, incoming, piece.requestSentAt);
+    if (isProbe(piece)) this.onProbe(ctx, incoming, piece.requestSentAt);
     else if (isInWindow && !early.has(offset)) early.set(offset, piece);
     else return undefined;
     try {
@@ -159,7 +159,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
       }
       if (end.checksum !== state.checksum) throw new MalformedInput("its checksum is wrong");
       // Do not finish until the snapshot's large values are on disk. This check is repeated when the sender's next
-      // periodic probe (mark) arrives.
+      // periodic loss probe arrives.
       if (state.values?.sync() === false) return undefined;
       const senderTerm = senderTermOf(early.get(state.length)!);
       state.finish();
@@ -174,20 +174,20 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Handles a mark, the empty piece that the sender queues behind the real ones. Pieces that were requested before the
-   * mark and are still missing must be lost, so they are requested again.
+   * Handles a loss probe, the empty piece that the sender queues behind the real ones. Pieces that were requested before the
+   * probe and are still missing must be lost, so they are requested again.
    */
-  private onMark(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
-    const { mark, state, early } = incoming;
-    if (mark === undefined || requestSentAt < mark.sentAt) return;
-    incoming.mark = undefined;
+  private onProbe(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
+    const { probe, state, early } = incoming;
+    if (probe === undefined || requestSentAt < probe.sentAt) return;
+    incoming.probe = undefined;
     let from = state.length;
     for (const { offset, data, end } of [...early.values()].toSorted((a, b) => a.offset - b.offset)) {
-      if (offset >= mark.requested) break;
+      if (offset >= probe.requested) break;
       if (offset > from) this.request(ctx, incoming, from, offset);
       from = end === undefined ? offset + data.length : Infinity;
     }
-    if (from < mark.requested) this.request(ctx, incoming, from, mark.requested);
+    if (from < probe.requested) this.request(ctx, incoming, from, probe.requested);
   }
 
   /**
@@ -232,20 +232,20 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Called when the `pieces` timer fires. Asks the sender for a probe (a mark), which shows whether any requested
+   * Called when the `pieces` timer fires. Asks the sender for a loss probe, which shows whether any requested
    * pieces were lost.
    */
   onTimeout(ctx: PartContext): void {
     const { incoming } = this;
     if (incoming === undefined) return;
-    incoming.mark ??= { sentAt: Math.floor(ctx.now), requested: incoming.requested };
+    incoming.probe ??= { sentAt: Math.floor(ctx.now), requested: incoming.requested };
     this.request(ctx, incoming, 0, 0);
-    ctx.setTimer("pieces", MARK_MS);
+    ctx.setTimer("pieces", PROBE_MS);
   }
 
   /** Called on each tick of the retry timer. Drops the transfer if the sender has been silent for too long. */
   repeat(ctx: PartContext): void {
-    if (this.incoming !== undefined && ++this.incoming.quietTurns > MAX_QUIET_TURNS) {
+    if (this.incoming !== undefined && ++this.incoming.quietTicks > MAX_QUIET_TICKS) {
       this.drop(ctx);
     }
   }

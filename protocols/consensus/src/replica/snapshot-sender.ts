@@ -8,23 +8,23 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary } from "../log/ordered-log.ts";
-import { MARK, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
-import { canOpen, type OpenedSnapshot, openSnapshot, type Original, Outgoing, type RunningValues } from "./outgoing.ts";
+import { PROBE, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
+import { canOpen, type OpenedSnapshot, openSnapshot, type SnapshotOrigin, OutgoingTransfer, type LiveValues } from "./outgoing-transfer.ts";
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;
 
 /** A transfer fails after this many ticks of the retry timer without a message from the receiver. */
-const MAX_QUIET_TURNS = 20;
+const MAX_QUIET_TICKS = 20;
 /**
  * The receiver may ask for pieces that the sender has already dropped. That can be harmless, because the request may be
  * old and delayed. So the transfer fails only if no valid request has arrived for this many ticks of the retry timer.
  */
-const OUTDATED_TURNS = 2;
+const OUTDATED_TICKS = 2;
 
 export class SnapshotSender {
   readonly delegation: SnapshotDelegation = new SnapshotDelegation();
-  private readonly transfers: Map<NodeId, Outgoing> = new Map();
+  private readonly transfers: Map<NodeId, OutgoingTransfer> = new Map();
   private streams = 0;
 
   /**
@@ -51,9 +51,9 @@ export class SnapshotSender {
     incarnation: number,
     to: NodeId,
     requestedBy: NodeId | undefined,
-    snapshot: OpenedSnapshot | RunningValues,
+    snapshot: OpenedSnapshot | LiveValues,
   ): void {
-    const transfer = new Outgoing(incarnation, ++this.streams, requestedBy, snapshot);
+    const transfer = new OutgoingTransfer(incarnation, ++this.streams, requestedBy, snapshot);
     this.transfers.set(to, transfer);
     ctx.note({ type: "snapshotSending", to, index: transfer.index });
     this.report(ctx, to, transfer, "sending");
@@ -65,7 +65,7 @@ export class SnapshotSender {
    * transfer has sent the newest value, this opens its snapshot. Returns the requests that tell the log of failed
    * transfers.
    */
-  follow<L extends LogVocabulary, R>(ctx: PartContext, original: Original<L, R>): LogRequest[] {
+  follow<L extends LogVocabulary, R>(ctx: PartContext, original: SnapshotOrigin<L, R>): LogRequest[] {
     const { applied, machine, stop } = original.execution;
     const failed: LogRequest[] = [];
     for (const [to, transfer] of this.transfers) {
@@ -110,7 +110,7 @@ export class SnapshotSender {
     const { incarnation, stream } = message;
     if (transfer?.incarnation !== incarnation || transfer.stream !== stream) {
       // The transfer has ended, or this node has restarted. The receiver would wait long before it asks for another one.
-      const ended = { type: "piece", incarnation, stream, index: 0, requestSentAt: 0, ...MARK } as const;
+      const ended = { type: "piece", incarnation, stream, index: 0, requestSentAt: 0, ...PROBE } as const;
       if (message.type === "pieceRequest") ctx.sendEagerly(from, ended);
       return undefined;
     }
@@ -130,17 +130,17 @@ export class SnapshotSender {
   private onPieceRequest(
     ctx: PartContext,
     from: NodeId,
-    transfer: Outgoing,
+    transfer: OutgoingTransfer,
     request: Message<"pieceRequest">,
   ): LogRequest | undefined {
-    if (request.stored >= (transfer.first?.offset ?? 0)) transfer.quietTurns = 0;
-    else if (transfer.quietTurns >= OUTDATED_TURNS) {
+    if (request.stored >= (transfer.first?.offset ?? 0)) transfer.quietTicks = 0;
+    else if (transfer.quietTicks >= OUTDATED_TICKS) {
       return this.fail(ctx, from, transfer, "it has lost pieces that it had stored");
     }
     const { sentAt } = request;
     for (const piece of transfer.range(request.stored, request.from, request.to))
       this.send(ctx, from, transfer, piece, sentAt);
-    if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, MARK, sentAt);
+    if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, PROBE, sentAt);
     return undefined;
   }
 
@@ -148,7 +148,7 @@ export class SnapshotSender {
    * Ends a snapshot transfer at the receiver's request. `index` is the receiver's commit index, and the transfer counts
    * as successful if that has reached the snapshot's index.
    */
-  private onTransferEnded(ctx: PartContext, from: NodeId, transfer: Outgoing, index: Index): LogRequest {
+  private onTransferEnded(ctx: PartContext, from: NodeId, transfer: OutgoingTransfer, index: Index): LogRequest {
     if (index < transfer.index) return this.fail(ctx, from, transfer, "its beginning is missing");
     this.end(from, transfer);
     ctx.note({ type: "snapshotSent", to: from, index });
@@ -163,15 +163,15 @@ export class SnapshotSender {
   repeat(ctx: PartContext): readonly LogRequest[] {
     const failed: LogRequest[] = [];
     for (const [to, transfer] of this.transfers) {
-      if (++transfer.quietTurns > MAX_QUIET_TURNS) {
+      if (++transfer.quietTicks > MAX_QUIET_TICKS) {
         failed.push(this.fail(ctx, to, transfer, "it does not answer"));
         continue;
       }
       this.report(ctx, to, transfer, "sending");
-      if (transfer.quietTurns <= 1) continue;
+      if (transfer.quietTicks <= 1) continue;
       // Probe the silent receiver with an empty piece. If the probe has offset 0, the receiver can begin the transfer
       // with it. With any other offset, a receiver that does not know the transfer answers `transferEnded`.
-      this.send(ctx, to, transfer, (transfer.first?.offset ?? 0) === 0 ? { ...MARK, offset: 0 } : MARK);
+      this.send(ctx, to, transfer, (transfer.first?.offset ?? 0) === 0 ? { ...PROBE, offset: 0 } : PROBE);
     }
     return [...failed, ...this.delegation.repeat()];
   }
@@ -180,7 +180,7 @@ export class SnapshotSender {
   private report(
     ctx: PartContext,
     to: NodeId,
-    transfer: Outgoing,
+    transfer: OutgoingTransfer,
     state: Message<"snapshotStatus">["state"],
     index: Index = transfer.index,
   ): void {
@@ -192,7 +192,7 @@ export class SnapshotSender {
   private send(
     ctx: PartContext,
     to: NodeId,
-    { incarnation, stream, index }: Outgoing,
+    { incarnation, stream, index }: OutgoingTransfer,
     piece: Piece,
     requestSentAt: number = 0,
   ): void {
@@ -200,14 +200,14 @@ export class SnapshotSender {
     ctx.sendEagerly(to, { type: "piece", incarnation, stream, index, requestSentAt, ...piece });
   }
 
-  private fail(ctx: PartContext, to: NodeId, transfer: Outgoing, reason: string): LogRequest {
+  private fail(ctx: PartContext, to: NodeId, transfer: OutgoingTransfer, reason: string): LogRequest {
     this.end(to, transfer);
     ctx.note({ type: "snapshotFailed", to, reason });
     this.report(ctx, to, transfer, "failed");
     return { type: "snapshotFailed", to };
   }
 
-  private end(to: NodeId, transfer: Outgoing): void {
+  private end(to: NodeId, transfer: OutgoingTransfer): void {
     transfer.close();
     this.transfers.delete(to);
   }

@@ -292,7 +292,7 @@ test("replica-S6: a receiver drops a transfer that its sender no longer has", ()
   assert.deepEqual(restarted.sent, []);
 });
 
-test("a request that later ones have overtaken does not fail the transfer", () => {
+test("a delayed request for pieces does not fail the transfer", () => {
   const [a, b] = [new Node("a"), new Node("b")];
   a.begin("b", 50);
   settle([a, b], (message) => message.type === "piece" && message.offset >= 2_000);

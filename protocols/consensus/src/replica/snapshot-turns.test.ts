@@ -6,7 +6,7 @@ import { SnapshotTurns } from "./snapshot-turns.ts";
 const IDLE = { isDue: false, isPaused: false, isBehind: false };
 const at = (now: number) => ({ self: "b", now, sendEagerly() {}, setTimer() {} });
 
-test("replica-S31: a member listens first, and then waits for one that pauses or has a lower id, but not for a silent one", () => {
+test("replica-S31: a due checkpoint waits for a member that is pausing or has a lower id, but not for a silent one", () => {
   for (const [from, stage, isOwn] of [
     ["a", "due", false],
     ["c", "due", true],

@@ -108,7 +108,7 @@ export interface StateMachine<Result> {
    */
   readonly isBusy?: boolean;
 
-  /** For such a machine: what its work outside the replica needs. Its digests replace those of {@link digest}. */
+  /** Set by a machine that executes its commands outside the replica, to describe that work. Its digests replace those of {@link digest}. */
   readonly external?: ExternalState;
 
   /**

@@ -1,7 +1,7 @@
 /** The messages of a replica that may overtake batches, entries and pieces of snapshots (kernel K22). */
 
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
-import { isMark, type ReplicaMessage } from "./messages.ts";
+import { isProbe, type ReplicaMessage } from "./messages.ts";
 
 export function urgentForm<L extends LogVocabulary>(
   outer: ReplicaMessage<L>,
@@ -14,11 +14,11 @@ export function urgentForm<L extends LogVocabulary>(
       return message === outer.message ? outer : { type: "log", message };
     }
     case "piece": {
-      // A mark is a probe that queues behind snapshot pieces. When it arrives, the receiver treats all missing pieces
+      // A loss probe queues behind snapshot pieces. When it arrives, the receiver treats all missing pieces
       // as lost. A copy that overtakes the pieces must not have that effect, so it gets `requestSentAt` 0, which only
       // says that the transfer is alive.
-      const isRequestedMark = isMark(outer) && outer.requestSentAt > 0;
-      return isRequestedMark ? { ...outer, requestSentAt: 0 } : undefined;
+      const isRequestedProbe = isProbe(outer) && outer.requestSentAt > 0;
+      return isRequestedProbe ? { ...outer, requestSentAt: 0 } : undefined;
     }
     case "readIndex":
     case "readAt":

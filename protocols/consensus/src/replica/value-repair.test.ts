@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { NodeId } from "@quorate/kernel";
 
-import { Shelf } from "../values/shelf.ts";
+import { BlobMap } from "../values/blob-map.ts";
 import { type ValueFile, ValueLost, type ValueRef } from "../values/value-disk.ts";
 import type { PartContext, ReplicaNote, ValuePart, ValueRequest } from "./messages.ts";
 import { ValueRepair } from "./value-repair.ts";
@@ -15,7 +15,7 @@ const REF = 1;
 
 /** A member that has stored some values. The test carries its messages. */
 class Member {
-  readonly machine = new Shelf();
+  readonly machine = new BlobMap();
   readonly repair = new ValueRepair();
   readonly execution = {
     machine: this.machine,

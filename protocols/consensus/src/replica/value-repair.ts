@@ -23,16 +23,16 @@ const PART_BYTES = 1 << 20;
  * Maximum number of damaged values that are fetched from other members at the same time. Values that a reader or a
  * command waits for are exempt from this limit.
  */
-const FETCHES = 32;
+const MAX_FETCHES = 32;
 /**
  * How many damaged values are passed to the state machine's `nameValues` at once. That call may search the whole state,
  * so large batches pay off.
  */
-const NAMED = 2048;
+const NAMED_AT_ONCE = 2048;
 /** Ticks of the retry timer after which a member that does not answer is skipped. */
-const ANSWER_TURNS = 3;
+const ANSWER_TICKS = 3;
 /** Ticks of the retry timer between attempts to fetch the values that no member had. */
-const RETRY_TURNS = 6;
+const RETRY_TICKS = 6;
 /**
  * Maximum length of a damaged value's description. A description may contain a key, which can be far too long for a log
  * line.
@@ -50,7 +50,7 @@ interface Fetch {
   /** The value's bytes that the member being asked has sent so far. */
   parts: Writer;
   /** Ticks of the retry timer since the last request. */
-  quietTurns: number;
+  quietTicks: number;
 }
 
 type Parts<R> = Pick<Execution<R>, "machine" | "applied" | "stop" | "isUnfinished" | "awaited">;
@@ -72,7 +72,7 @@ export class ValueRepair {
    * and this is the highest such index. It shows whether any of them has already applied the command.
    */
   private appliedElsewhere = 0;
-  private turns = 0;
+  private ticks = 0;
 
   /**
    * Starts fetching the values that were found damaged, and wakes the readers whose wait is over.
@@ -88,12 +88,12 @@ export class ValueRepair {
     const urgent = [...lost.readers.keys(), ...wanted, ...(awaited === undefined ? [] : [awaited])];
     const unnamed = new Set(urgent.filter((ref) => lost.due.has(ref)));
     for (const ref of named.size === 0 ? lost.due : []) {
-      if (unnamed.add(ref).size >= NAMED) break;
+      if (unnamed.add(ref).size >= NAMED_AT_ONCE) break;
     }
     if (unnamed.size > 0) this.name(ctx, machine, values, unnamed);
     for (const ref of urgent) this.begin(ctx, machine, ref, members);
     for (const ref of named.keys()) {
-      if (fetches.size >= FETCHES) break;
+      if (fetches.size >= MAX_FETCHES) break;
       this.begin(ctx, machine, ref, members);
     }
     // The next command needs a value that no member has any more. If another member has already applied that command,
@@ -146,11 +146,11 @@ export class ValueRepair {
    */
   repeat(ctx: PartContext): void {
     for (const [ref, fetch] of this.fetches) {
-      if (++fetch.quietTurns >= ANSWER_TURNS) this.askNext(ctx, ref, fetch);
+      if (++fetch.quietTicks >= ANSWER_TICKS) this.askNext(ctx, ref, fetch);
     }
     const lost = this.values?.lost;
     if (lost === undefined || lost.all.size === 0 || lost.due.size + this.named.size > 0) return;
-    if (++this.turns % RETRY_TURNS !== 0) return;
+    if (++this.ticks % RETRY_TICKS !== 0) return;
     for (const [ref, { status }] of lost.all) {
       if (status === "unavailable" && !this.fetches.has(ref)) lost.due.add(ref);
     }
@@ -210,7 +210,7 @@ export class ValueRepair {
     // Try the local cache first. It may still hold a value that the background scrub has found damaged on disk.
     const own = values.tryRead(ref);
     if (own !== undefined) return this.restore(ctx, machine, ref, undefined, own, ctx.self);
-    const fetch = { id, members: [...members()], parts: new Writer(), quietTurns: 0 };
+    const fetch = { id, members: [...members()], parts: new Writer(), quietTicks: 0 };
     this.fetches.set(ref, fetch);
     this.ask(ctx, ref, fetch);
   }
@@ -225,7 +225,7 @@ export class ValueRepair {
   private ask(ctx: PartContext, ref: ValueRef, fetch: Fetch): void {
     const [member] = fetch.members;
     const value = this.values!.lost.all.get(ref);
-    fetch.quietTurns = 0;
+    fetch.quietTicks = 0;
     if (member !== undefined && value !== undefined) {
       const { id, parts } = fetch;
       // Send without waiting for the disk, because this only asks for data.

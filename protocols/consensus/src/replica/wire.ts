@@ -117,8 +117,8 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
     transferEnded: [14, { ...transfer, index: uint }],
     forwarded: [20, { incarnation: uint, round: uint, sequence: uint }],
     batchLost: [21, { incarnation: uint, round: uint }],
-    rollCall: [22, { incarnation: uint, round: uint }],
-    present: [23, { incarnation: uint, round: uint, isWorking: bool }],
+    readinessCheck: [22, { incarnation: uint, round: uint }],
+    readinessReply: [23, { incarnation: uint, round: uint, isReady: bool }],
     turn: [24, { stage: oneOf(["none", "due", "pausing"]), ticket: uint }],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [

@@ -86,7 +86,7 @@ export class ValueReader {
 
   /** The next piece; undefined if the list has no further value now. */
   next(): Uint8Array | undefined {
-    if (this.offset === this.value.length && !this.advance()) return this.markLost();
+    if (this.offset === this.value.length && !this.advance()) return this.lostPiece();
     const writer = new Writer();
     writer.reserve(PIECE_BYTES + 32);
     writer.byte(BYTES);
@@ -122,7 +122,7 @@ export class ValueReader {
   /**
    * Returns the snapshot piece which records that the next value is lost. Returns undefined if there is no next value.
    */
-  private markLost(): Uint8Array | undefined {
+  private lostPiece(): Uint8Array | undefined {
     const [ref] = this.refs.after(this.lastRef, 1);
     if (ref === undefined) return undefined;
     const label = (this.onLost ?? afterRepair)(ref, this.values);
@@ -220,7 +220,7 @@ export class ValueSink {
   /** The parts received so far of a value that spans several pieces. */
   private readonly parts: Writer = new Writer();
   /** Whether the snapshot referred to values in a file on this node, instead of containing their bytes. */
-  isOfFile = false;
+  refersToFile = false;
 
   constructor(values: Values) {
     this.values = values;
@@ -234,7 +234,7 @@ export class ValueSink {
     const reader = new Reader(piece);
     const kind = reader.byte();
     if (kind === BYTES || kind === LOST) {
-      demand(!this.isOfFile && this.lastRef === 0, "a value follows the list of values");
+      demand(!this.refersToFile && this.lastRef === 0, "a value follows the list of values");
       const before = this.stored.length;
       if (kind === LOST) this.readLost(reader);
       while (reader.left > 0) this.readPart(reader);
@@ -244,7 +244,7 @@ export class ValueSink {
     if (kind === LIVE) this.readLive(reader);
     else {
       demand(kind === STORED && isOwn, "a piece about values has an unknown kind");
-      this.isOfFile = true;
+      this.refersToFile = true;
       this.values.open(text.read(reader));
       for (const ref of readRefs(reader)) this.stored.push(ref);
     }
@@ -255,7 +255,7 @@ export class ValueSink {
   finish(): void {
     const { values, lastRef } = this;
     const garbage = this.stored.filter((ref) => !values.live.has(ref));
-    if (this.isOfFile) {
+    if (this.refersToFile) {
       const file = values.file!;
       // Detect a missing or truncated file now. Other damage is found when a value is read.
       for (const ref of values.live.after(file.lastRef, Infinity)) {

@@ -5,22 +5,22 @@ import { crc32c, type NodeId, Random } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
 import { type EngineName, engines, virtualLog, virtualLogPlaceholder } from "../engines.ts";
-import { ComparingReplica } from "../replica/comparing-replica.ts";
+import { NodeReplica } from "../replica/node-replica.ts";
 import { REPLICA_DEFAULTS, type ReplicaConfig } from "../replica/config.ts";
 import type { ReplicaRecord, ReplicaVocabulary } from "../replica/messages.ts";
 import { replicaPlaceholder } from "../replica/wire.ts";
 import type { VirtualLogVocabulary } from "../virtual-log/messages.ts";
-import { Shelf } from "./shelf.ts";
+import { BlobMap } from "./blob-map.ts";
 import { SimulatedValueDisk } from "./simulated-disk.ts";
 import { ValueLost } from "./value-disk.ts";
 
 const NODES: readonly NodeId[] = ["a", "b", "c"];
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 24);
 
-type Member = ComparingReplica<VirtualLogVocabulary, number>;
+type Member = NodeReplica<VirtualLogVocabulary, number>;
 
 /** A replica that recovers one piece of a snapshot as its placeholder. */
-class OnDamagedDisk extends ComparingReplica<VirtualLogVocabulary, number> {
+class OnDamagedDisk extends NodeReplica<VirtualLogVocabulary, number> {
   intactPieces = Infinity;
 
   override recover(record: ReplicaRecord<VirtualLogVocabulary>): void {
@@ -50,7 +50,7 @@ class Cluster {
       nodes: NODES,
       create: (node): Member => {
         const log = virtualLog(engine, { voters: NODES }, {});
-        const replica = new OnDamagedDisk(log, new Shelf(), config);
+        const replica = new OnDamagedDisk(log, new BlobMap(), config);
         replica.intactPieces = this.intactPieces.get(node) ?? Infinity;
         replica.execution.attach(this.disks.get(node)!.mount());
         return replica;
@@ -68,8 +68,8 @@ class Cluster {
     return this.sim.process(node) ?? assert.fail(`${node} is down`);
   }
 
-  shelf(node: NodeId): Shelf {
-    return this.at(node).machine as Shelf;
+  blobs(node: NodeId): BlobMap {
+    return this.at(node).machine as BlobMap;
   }
 
   get leader(): NodeId {
@@ -133,7 +133,7 @@ class Cluster {
   }
 
   assertEqual(): void {
-    const content = (node: NodeId) => Array.from({ length: 50 }, (_, key) => this.shelf(node).get(key));
+    const content = (node: NodeId) => Array.from({ length: 50 }, (_, key) => this.blobs(node).get(key));
     for (const node of NODES) {
       assert.equal(this.at(node).fault, "", node);
       assert.deepEqual(content(node), content("a"), node);
@@ -146,7 +146,7 @@ class Cluster {
       // Take many checkpoints, because some may be lost, and each gives the disk a chance to delete values.
       for (let i = 0; i < 30; i++) this.checkpoint(node);
       const sizes = Array.from(this.disks.get(node)!.files.values(), ({ size }) => size);
-      assert.deepEqual(sizes, [this.shelf(node).values.count], node);
+      assert.deepEqual(sizes, [this.blobs(node).values.count], node);
     }
   }
 }
@@ -257,7 +257,7 @@ test("replica-S22: members that have lost different values fetch only those, als
   const cluster = filled(3, 2_500_000);
   const sent = count(cluster, "snapshotSending");
   NODES.forEach((node, key) => damage(cluster, node, key));
-  NODES.forEach((node, key) => assert.throws(() => cluster.shelf(node).get(key), ValueLost));
+  NODES.forEach((node, key) => assert.throws(() => cluster.blobs(node).get(key), ValueLost));
   cluster.sim.runFor(1000);
   cluster.assertEqual();
   assert.deepEqual([count(cluster, "valueRepaired"), count(cluster, "snapshotSending")], [3, sent]);
@@ -266,7 +266,7 @@ test("replica-S22: members that have lost different values fetch only those, als
 test("replica-S22: a command waits until the member that proposes it has the value that it needs", () => {
   const cluster = filled(1);
   const { follower: node, sim } = cluster;
-  const checksum = crc32c(cluster.shelf(node).get(0)!);
+  const checksum = crc32c(cluster.blobs(node).get(0)!);
   damage(cluster, node, 0);
   const responses: unknown[] = [];
   sim.request(
@@ -304,11 +304,11 @@ test("replica-S22: without a good copy only that key fails, and a command that n
   sim.runFor(5000);
   assert.match(reasons.join(), /^key 0 is damaged, and no member that is reachable has a good copy/);
   for (const each of NODES) {
-    assert.deepEqual([cluster.at(each).fault, cluster.shelf(each).get(1)?.length], ["", 77]);
+    assert.deepEqual([cluster.at(each).fault, cluster.blobs(each).get(1)?.length], ["", 77]);
   }
 });
 
-test("replica-S22: if the last copy is lost after a command was accepted, all members say so, and go on when it returns", () => {
+test("replica-S22: if the last copy is lost after a command was accepted, all members report a fault, and continue when the copy returns", () => {
   const cluster = filled(1);
   const { leader, sim } = cluster;
   const [file] = cluster.disks.get(leader)!.files.values();
@@ -324,7 +324,7 @@ test("replica-S22: if the last copy is lost after a command was accepted, all me
   for (const [ref, value] of content) file!.set(ref, value);
   sim.runFor(30_000);
   cluster.assertEqual();
-  assert.equal(cluster.shelf(leader).get(0)?.length, 77);
+  assert.equal(cluster.blobs(leader).get(0)?.length, 77);
 });
 
 test("replica-S22: a member serves no read while it waits for a value in the middle of an entry", () => {
@@ -336,12 +336,12 @@ test("replica-S22: a member serves no read while it waits for a value in the mid
   while (cluster.at(leader).log.lastIndex === before) sim.step();
   damage(cluster, leader, 0);
   while (!cluster.at(leader).execution.isUnfinished && sim.now < 20_000) sim.step();
-  assert.equal(cluster.shelf(leader).get(1)?.length, 77);
-  assert.throws(() => cluster.shelf(leader).get(0), ValueLost);
+  assert.equal(cluster.blobs(leader).get(1)?.length, 77);
+  assert.throws(() => cluster.blobs(leader).get(0), ValueLost);
   const lengths: unknown[] = [];
   for (const level of ["linearizable", "local", "stale"] as const) {
     sim.request(leader, { type: "read", level }, ({ type }) => {
-      lengths.push(type === "readable" ? cluster.shelf(leader).get(0)?.length : type);
+      lengths.push(type === "readable" ? cluster.blobs(leader).get(0)?.length : type);
     });
   }
   sim.runFor(5000);
@@ -359,7 +359,7 @@ test("replica-S22: a sender gets a lost value from the receiver of its snapshot,
   }
   for (const each of others) {
     damage(cluster, each, 0);
-    assert.throws(() => cluster.shelf(each).get(0), ValueLost);
+    assert.throws(() => cluster.blobs(each).get(0), ValueLost);
   }
   sim.runFor(5000);
   assert.equal(count(cluster, "valueUnavailable"), 2);
@@ -369,7 +369,7 @@ test("replica-S22: a sender gets a lost value from the receiver of its snapshot,
   cluster.assertEqual();
 });
 
-test("replica-S22: a snapshot passes over a value that nobody has, so that a lagging member still catches up", () => {
+test("replica-S22: a snapshot skips a value that no member has, so that a lagging member still catches up", () => {
   const cluster = filled(1);
   const { follower: node, sim } = cluster;
   cluster.cutPower(node);
@@ -381,16 +381,16 @@ test("replica-S22: a snapshot passes over a value that nobody has, so that a lag
   sim.start(node);
   sim.runFor(10_000);
   assert.ok(cluster.notes.includes(`restored@${node}`));
-  assert.equal(cluster.shelf(node).get(29)?.length, 300);
-  assert.throws(() => cluster.shelf(node).get(0), /key 0 is damaged/);
+  assert.equal(cluster.blobs(node).get(29)?.length, 300);
+  assert.throws(() => cluster.blobs(node).get(0), /key 0 is damaged/);
 });
 
-test("replica-S23: a follower stops to take entries while its values cannot be written", () => {
+test("replica-S23: a follower stops accepting entries while its values cannot be written", () => {
   const cluster = new Cluster("raft", 0, { queuedBytes: 5000 });
   const { follower: node } = cluster;
   cluster.disks.get(node)!.isStalled = true;
   cluster.fill(50, 1000);
-  assert.ok(cluster.shelf(node).values.sizes().memoryBytes < 12_000);
+  assert.ok(cluster.blobs(node).values.sizes().memoryBytes < 12_000);
   assert.ok(cluster.at(node).execution.queuedBytes < 15_000);
   cluster.disks.get(node)!.isStalled = false;
   cluster.sim.runFor(5000);
@@ -425,7 +425,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
       sim.start(intact);
       sim.runFor(15_000);
       cluster.assertEqual();
-      assert.deepEqual([cluster.shelf("a").get(4)?.length, cluster.shelf("a").get(7)?.length], [300, 77]);
+      assert.deepEqual([cluster.blobs("a").get(4)?.length, cluster.blobs("a").get(7)?.length], [300, 77]);
       cluster.assertTidy();
     });
   }

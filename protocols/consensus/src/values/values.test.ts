@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { InvariantViolation, MalformedInput } from "@quorate/kernel";
 
 import type { SnapshotSource } from "../replica/state-machine.ts";
-import { Shelf } from "./shelf.ts";
+import { BlobMap } from "./blob-map.ts";
 import { Values } from "./values.ts";
 import { copyState, receiveWithValues, snapshotWithValues } from "./whole-state.ts";
 
@@ -27,7 +27,7 @@ test("a value is copied, and released only once", () => {
   assert.throws(() => values.release(ref), InvariantViolation);
 });
 
-test("a hold keeps only the values that are released after its beginning", () => {
+test("a hold delays the deletion of only those values that are released after it began", () => {
   const values = new Values();
   const [a, b] = [values.append(value(1, 100)), values.append(value(2, 10))];
   const first = values.hold();
@@ -42,7 +42,7 @@ test("a hold keeps only the values that are released after its beginning", () =>
 });
 
 test("a snapshot has the values of its state, of any length, in pieces of at most 1 MiB", () => {
-  const [from, to] = [new Shelf(), new Shelf()];
+  const [from, to] = [new BlobMap(), new BlobMap()];
   const lengths = [1, 300, (1 << 20) + 9, 5, (256 << 10) - 20, 256 << 10];
   lengths.forEach((length, key) => from.apply(value(key, length)));
   const source = snapshotWithValues(from);
@@ -62,9 +62,9 @@ test("a snapshot has the values of its state, of any length, in pieces of at mos
 });
 
 test("a snapshot that lacks a value is rejected", () => {
-  const from = new Shelf();
+  const from = new BlobMap();
   from.apply(value(1, 300));
-  const sink = receiveWithValues(new Shelf());
+  const sink = receiveWithValues(new BlobMap());
   const pieces = piecesOf(snapshotWithValues(from)).slice(1);
   assert.throws(() => pieces.forEach((piece) => sink.write(piece)), MalformedInput);
 });

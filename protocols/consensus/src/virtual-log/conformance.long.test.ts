@@ -56,7 +56,7 @@ for (const scenario of conformance.filter(({ name }) => !name.startsWith(FINAL))
     });
     if (STATIONARY.some((title) => scenario.name.startsWith(title))) continue;
     test(`a virtual log that switches engines: ${scenario.name} (seed ${seed})`, () => {
-      scenario.play({ ...virtualLogs(first, SwitchingLog), livesOn: "clique" }, simulate, seed);
+      scenario.play({ ...virtualLogs(first, SwitchingLog), needsLinks: "clique" }, simulate, seed);
     });
   }
 }

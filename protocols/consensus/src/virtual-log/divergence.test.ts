@@ -26,7 +26,7 @@ test("a log has diverged if its leader contradicts a committed entry, but not af
 });
 
 for (const number of [1, 2]) {
-  test(`a deposed leader does not make a log diverge that has installed a snapshot of generation ${number}`, () => {
+  test(`a deposed leader's entries do not count as divergence after a snapshot of generation ${number}`, () => {
     const voters = ["a", "b", "c"];
     const log = virtualLog("raft", { voters }, {});
     const ctx = new RecordingContext<VirtualLogVocabulary>();

@@ -88,7 +88,7 @@ export function virtualLogs(engine: string, Log: Kind = VirtualLog, leaseReads =
     },
     checker: () => new VirtualLogInvariants(),
     recoveryMs: 10_000,
-    livesOn: engine === "paxos" ? "star" : "clique",
+    needsLinks: engine === "paxos" ? "star" : "clique",
   };
 }
 

@@ -29,7 +29,7 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
   /** Index of the last entry in this engine's part of the log. Set once the next engine has taken over. */
   end: Index | undefined;
   /** Ticks of the retire timer since the next engine took over. After too many ticks, this log is dropped. */
-  turns = 0;
+  ticks = 0;
   /**
    * The requests that this engine's log has not answered yet. Proposals need no tracking, because all of them are
    * answered by the time the log ends.

@@ -14,20 +14,20 @@ export interface Move {
   readonly to: string;
 }
 
-const MARK = "quorate:move";
+const MAGIC = "quorate:move";
 
-const moveCodec = struct<{ readonly mark: Uint8Array } & Move>({ mark: bytes, from: uint, to: text });
+const moveCodec = struct<{ readonly magic: Uint8Array } & Move>({ magic: bytes, from: uint, to: text });
 
 export function writeMove({ from, to }: Move): Uint8Array {
-  const mark = Uint8Array.from(MARK, (character) => character.charCodeAt(0));
-  return encode(moveCodec, { mark, from, to });
+  const magic = Uint8Array.from(MAGIC, (character) => character.charCodeAt(0));
+  return encode(moveCodec, { magic, from, to });
 }
 
 /** Decodes a seal's data as a move to another engine. Returns `undefined` if the seal is not a move. */
 export function readMove(data: Uint8Array): Move | undefined {
   try {
-    const { mark, from, to } = decode(moveCodec, data);
-    return String.fromCharCode(...mark) === MARK ? { from, to } : undefined;
+    const { magic, from, to } = decode(moveCodec, data);
+    return String.fromCharCode(...magic) === MAGIC ? { from, to } : undefined;
   } catch (error) {
     if (error instanceof MalformedInput) return undefined;
     throw error;

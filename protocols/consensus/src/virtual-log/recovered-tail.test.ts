@@ -30,7 +30,7 @@ test("all recovered entries from the first replaced one on are reported, once", 
   assert.equal(tail.onCommitted(7, [command(9, 2)]), undefined);
 });
 
-test("entries under a snapshot are reported unless it ends in their term", () => {
+test("recovered entries that a snapshot covers are reported as dropped, unless it ends in their term", () => {
   assert.equal(new RecoveredTail(5, ENTRIES).onInstalled(snapshot(20, 1)), undefined);
   const dropped = { type: "dropped", index: 5, entries: ENTRIES, isCertain: false };
   assert.deepEqual(new RecoveredTail(5, ENTRIES).onInstalled(snapshot(20, 2)), dropped);

@@ -36,7 +36,7 @@ const RETIRE_MS = 1000;
  * After an engine switch, the old engine's log is kept for lagging members for at most this many ticks of the retire
  * timer.
  */
-const MAX_TURNS = 60;
+const MAX_TICKS = 60;
 /**
  * A member that has missed an engine switch gets this long to catch up through the old engine's log. After that it is
  * sent a snapshot.
@@ -171,7 +171,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /**
    * Names the first members of a new log, if they were not known when it was created. Call this after recovery and
    * before the start. The log records them, and a log with records ignores the call.
-   * @param isResumed - Makes a log with records go on with these members, although its own have not agreed to that. All
+   * @param isResumed - Forces an existing log to continue with these members, without the agreement of its previous ones. All
    *   its entries then count as committed (virtual-log-G11). That is done only once, so the first voter's id must be new.
    */
   beginWith(initial: InitialMembers, firstCandidate?: NodeId, isResumed: boolean = false): void {
@@ -551,7 +551,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     const oldest = Math.min(...lagging.map((node) => this.reached.get(node) ?? 0));
     const retired = this.loglets.filter((loglet) => {
       if (loglet === this.current) return false;
-      return loglet.generation.number < oldest || ++loglet.turns > MAX_TURNS;
+      return loglet.generation.number < oldest || ++loglet.ticks > MAX_TICKS;
     });
     for (const loglet of retired) this.retire(ctx, loglet);
     this.loglets = this.loglets.filter((loglet) => !retired.includes(loglet));

@@ -79,7 +79,7 @@ test("an unknown tag, and a first generation with a prefix, are rejected", () =>
   assert.throws(() => decode(messages, Uint8Array.of(255, 1, 7, 0, 0, 0)), MalformedInput);
 });
 
-test("the data of a switch is distinguished from any other seal", () => {
+test("a seal that switches engines is distinguished from any other seal", () => {
   const move = { from: 3, to: "paxos" };
   assert.deepEqual(readMove(writeMove(move)), move);
   const foreign = fc.uint8Array().filter((bytes) => bytes[1] !== "q".codePointAt(0));

@@ -332,7 +332,7 @@ suite("broadcast", () => {
     assert.deepEqual(harness.lastTo("b", "propose").zxid, zxidOf(1, 2));
   });
 
-  test("the initial history does not count towards the limit once it is committed", () => {
+  test("the initial history does not count towards the limit of uncommitted bytes once it is committed", () => {
     const harness = new Harness(disk(1, "x"), undefined, { uncommittedBytes: 1 });
     harness.lead("b", "c");
     harness.propose("y");

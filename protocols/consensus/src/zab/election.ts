@@ -51,7 +51,7 @@ export interface Voter {
    * Whether this node has recently heard from a leader, whose lease may therefore still be valid. If so, the node must
    * not vote yet (zab-B21).
    */
-  readonly isBound: boolean;
+  readonly isUnderLease: boolean;
 }
 
 /** When this node last heard from another node, which shows whether their link works in both directions. */
@@ -226,7 +226,7 @@ export class Election {
     else this.votes.set(from, vote.node);
     // Adopt a vote only from the candidate itself. A vote relayed by another node does not show that the candidate can
     // be reached.
-    if (vote?.node === from && !voter.isBound && this.isConnected(ctx, from)) {
+    if (vote?.node === from && !voter.isUnderLease && this.isConnected(ctx, from)) {
       // A candidate with an older history could not lead this node (zab-B8).
       const least = { ...historyOf(voter), rank: 0, node: "" };
       if (compareVotes(vote, least) >= 0) this.prefer(vote);
@@ -236,7 +236,7 @@ export class Election {
 
   /** Votes for this node itself, if it is eligible and there is no better vote. */
   private stand(ctx: Ctx, voter: Voter): void {
-    if (!voter.isEligible || voter.isBound || this.isWithdrawn) return;
+    if (!voter.isEligible || voter.isUnderLease || this.isWithdrawn) return;
     if (!voter.isQuorum((node) => this.isConnected(ctx, node))) return;
     const priority = Math.min(voter.priority, SUCCESSOR_RANK - 1);
     const rank = this.isSuccessor ? SUCCESSOR_RANK : priority;
@@ -272,7 +272,7 @@ export class Election {
 
   /** Returns the leader that `m` names, if this node may follow it (zab-B4). */
   private leaderBy({ self }: Ctx, voter: Voter, { vote }: Notification): NodeId | undefined {
-    if (vote === undefined || vote.node === self || voter.isBound) return undefined;
+    if (vote === undefined || vote.node === self || voter.isUnderLease) return undefined;
     const leader = this.settled.get(vote.node);
     // Require a notification from the leader itself, because its followers may not have noticed that it has failed.
     if (leader?.state !== "leading" || leader.vote === undefined) return undefined;

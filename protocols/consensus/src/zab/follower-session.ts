@@ -100,7 +100,7 @@ export class FollowerSession {
     if (isNewEpoch || session !== this.id) this.early = new Map();
     if (isNewEpoch || history.acceptedFrom === "") history.acceptEpoch(ctx, epoch, this.leader);
     this.id = session;
-    this.isRepairing = !history.isWhole;
+    this.isRepairing = !history.isIntact;
     history.persist(ctx);
     // `send` waits until the accepted epoch and the history are durable.
     ctx.send(this.leader, {
@@ -158,7 +158,7 @@ export class FollowerSession {
         return this.append(ctx, history, m.zxid, m.entries);
       case "newLeader":
         // The leader's initial history has arrived completely, so this node adopts it and enters the epoch (zab-B14).
-        if (!history.isWhole) return FAILED;
+        if (!history.isIntact) return FAILED;
         history.enterEpoch(ctx);
         this.isSynced = true;
         this.isAckDue = true;
@@ -199,7 +199,7 @@ export class FollowerSession {
     // Entries that the disk has lost are sent again, with those that follow them (zab-B25).
     const at = this.isRepairing ? indexIn(history, first) : undefined;
     if (at !== undefined) return this.repair(ctx, history, at, entries);
-    if (!history.isWhole || !continues(history, first, entries)) return FAILED;
+    if (!history.isIntact || !continues(history, first, entries)) return FAILED;
     let reconfigured = false;
     for (const entry of entries) if (history.append(entry)) reconfigured = true;
     this.isAckDue = true;

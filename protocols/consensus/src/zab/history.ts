@@ -104,7 +104,7 @@ export class History extends Log {
   }
 
   /** Whether the history is intact, which means that no entry is lost to disk damage. */
-  get isWhole(): boolean {
+  get isIntact(): boolean {
     return this.lost.size === 0;
   }
 

@@ -34,7 +34,7 @@ test("a record of entries can be replaced by their terms; a record of an epoch c
   assert.equal(placeholderOf({ type: "committed", index: 1 }), undefined);
 });
 
-test("a lost entry keeps its place in votes, and nothing is committed from it on (zab-B24)", () => {
+test("a lost entry still counts towards the zxid of a vote, and nothing is committed from it on (zab-B24)", () => {
   const harness = new Harness(damaged({ type: "committed", index: 4 }));
   assert.deepEqual([...harness.zab.damaged], [2, 3]);
   assert.equal(harness.zab.commitIndex, 1);

@@ -27,7 +27,7 @@ export class EntryRepair {
    * @param asksAbsence - Whether members without the entry must accept a later epoch and report its absence.
    */
   request(ctx: Ctx, history: History, peers: readonly NodeId[], asksAbsence: boolean): void {
-    if (history.isWhole) return;
+    if (history.isIntact) return;
     const { firstLost: index } = history;
     const zxid = zxidIn(history, index);
     const acceptedEpoch = asksAbsence ? history.acceptedEpoch : undefined;

@@ -33,7 +33,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import { ABSTENTION_TIMEOUTS, LeaderBasedLog, NEVER } from "../leader/leader-based-log.ts";
+import { NO_CAMPAIGN_TIMEOUTS, LeaderBasedLog, NEVER } from "../leader/leader-based-log.ts";
 import { repairLog } from "../leader/repair.ts";
 import type { ControlEntries } from "../log/control-entries.ts";
 import type { Configuration, Entry, Index, SnapshotMeta, Term } from "../log/entry.ts";
@@ -247,9 +247,9 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       priority: this.isSlow(ctx) ? 0 : traitsOf(configuration, ctx.self).priority,
       // A node whose disk has lost entries may not lead, because it could not send its whole history to its followers
       // (zab-B25).
-      isEligible: this.mayLead(ctx.self) && log.isWhole,
+      isEligible: this.mayLead(ctx.self) && log.isIntact,
       timeoutMs: this.timeoutMs,
-      isBound: this.config.leaseReads && this.hasRecentLeader(ctx),
+      isUnderLease: this.config.leaseReads && this.hasRecentLeader(ctx),
     };
   }
 
@@ -489,7 +489,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       if (change !== undefined) ctx.reply(change, this.rejected("lostLeadership", false));
       this.rejectReads(ctx, leadership);
     }
-    if (reason === "cannotCommit") this.election.withdraw(ctx, ABSTENTION_TIMEOUTS);
+    if (reason === "cannotCommit") this.election.withdraw(ctx, NO_CAMPAIGN_TIMEOUTS);
     else if (this.role !== "leader") this.election.withdraw(ctx);
     this.look(ctx);
   }
@@ -502,7 +502,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
    * Steps down so that another member can lead. With the reason `cannotCommit`, `resign` also keeps this node out of
    * the next elections.
    */
-  protected override makeWay(ctx: Ctx): void {
+  protected override stepDownStalled(ctx: Ctx): void {
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "cannotCommit");
   }
 

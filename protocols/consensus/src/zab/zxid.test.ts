@@ -32,7 +32,7 @@ test("zxids are ordered like terms and indices, until the counter wraps", () => 
   );
 });
 
-test("an index follows from its counter and any index less than 2³² above it", () => {
+test("a zxid's counter is converted to its index, given any index less than 2³² above it", () => {
   fc.assert(
     fc.property(index, fc.integer({ min: 0, max: COUNTERS - 1 }), (i, above) => {
       fc.pre(i + above <= Number.MAX_SAFE_INTEGER);

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import {
-  ComparingReplica,
+  NodeReplica,
   type Configuration,
   copyOf,
   type EngineName,
@@ -250,7 +250,7 @@ class StoredGroup {
   constructor(id: number, kind: GroupKind, values: ValueDirectory) {
     this.id = id;
     this.kind = kind;
-    this.replica = new ComparingReplica(this.log, kind.machine, REPLICA_DEFAULTS);
+    this.replica = new NodeReplica(this.log, kind.machine, REPLICA_DEFAULTS);
     this.replica.execution.attach(values);
   }
 

@@ -80,7 +80,7 @@ export async function writeServers(
 }
 
 /**
- * Returns the numbers of the servers that are running. Members answer a roll call. A server that still waits to be added
+ * Returns the numbers of the servers that are running. Members answer a readiness check. A server that still waits to be added
  * cannot, so it is asked at its election port, unless its line has `0.0.0.0`, which would lead to this machine.
  */
 async function runningOf(
@@ -89,7 +89,7 @@ async function runningOf(
 ): Promise<readonly number[]> {
   const members = group.members.map(({ node }) => node);
   const names = servers.flatMap(({ id }) => memberName(id, members) ?? []);
-  const { absent } = await group.rollCall(names, Math.min(names.length, (servers.length >> 1) + 1), CHANGE_MS);
+  const { absent } = await group.checkReadiness(names, Math.min(names.length, (servers.length >> 1) + 1), CHANGE_MS);
   const present = names.filter((name) => !absent.includes(name));
   const answers = servers.map(async (server) => {
     const runs =

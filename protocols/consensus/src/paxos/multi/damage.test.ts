@@ -96,7 +96,7 @@ test("a lost value of a higher ballot is ignored once three of five acceptors ha
   assert.deepEqual(harness.held, ["x"], "a value chosen before is that of the lower ballot");
 });
 
-test("with small accept quorums, fewer losses keep a slot open", () => {
+test("with small accept quorums, fewer lost values are enough to leave a slot in doubt", () => {
   const harness = new Harness({ quorums: { prepare: 4, accept: 2 } }, FIVE);
   harness.prepare("b", "c", "d");
   harness.sync();

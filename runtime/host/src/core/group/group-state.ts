@@ -2,18 +2,18 @@
 
 import {
   type EngineName,
-  type Foundation,
+  type FoundingState,
   type Generation,
   isEngineName,
   type LogVocabulary,
   type OnLost,
-  openFoundation,
+  openFoundingState,
   type Replica,
   type StateMachine,
 } from "@quorate/consensus";
 import { invariant } from "@quorate/kernel";
 
-export interface GroupState extends Pick<Foundation, "index" | "term" | "timeMs"> {
+export interface GroupState extends Pick<FoundingState, "index" | "term" | "timeMs"> {
   readonly id: number;
   readonly name: string;
   readonly engine: EngineName;
@@ -41,7 +41,7 @@ export function groupState<L extends LogVocabulary, R>(
   onLost: OnLost = labelsOf(replica.execution.machine),
 ): OpenGroupState {
   invariant(isEngineName(engine), "a running group has an engine of this release");
-  const { source, ...state } = openFoundation(replica, onLost);
+  const { source, ...state } = openFoundingState(replica, onLost);
   return { id, name, engine, ...state, pieces: new Pieces(source) };
 }
 
@@ -67,10 +67,10 @@ function labelsOf({ values }: StateMachine<unknown>): OnLost {
  * read.
  */
 class Pieces implements IterableIterator<Uint8Array> {
-  private readonly source: Foundation["source"];
+  private readonly source: FoundingState["source"];
   private isClosed = false;
 
-  constructor(source: Foundation["source"]) {
+  constructor(source: FoundingState["source"]) {
     this.source = source;
   }
 

@@ -9,9 +9,9 @@
  */
 
 import {
-  type Attendance,
+  type Readiness,
   type VersionedCommand,
-  type ComparingReplica,
+  type NodeReplica,
   type Configuration,
   type EngineName,
   type Generation,
@@ -121,7 +121,7 @@ export class Group<Result> {
   /** Set by the node when the group has stopped here. A stopped group reports no leader. */
   isStopped = false;
   private readonly driver: GroupDriver<Result>;
-  private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
+  private readonly replica: NodeReplica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
   private readonly clock: LogClock;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
@@ -131,7 +131,7 @@ export class Group<Result> {
     id: number,
     name: string,
     driver: GroupDriver<Result>,
-    replica: ComparingReplica<VirtualLogVocabulary, Result>,
+    replica: NodeReplica<VirtualLogVocabulary, Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
     time: TimeSource,
@@ -356,14 +356,14 @@ export class Group<Result> {
    * seconds, or at least two election timeouts.
    * @throws HostError `rejected` or `timeout`.
    */
-  async rollCall(
+  async checkReadiness(
     names: readonly NodeId[],
     needed: number,
     timeoutMs: number = DEFAULT_TIMEOUT_MS,
-  ): Promise<Attendance> {
+  ): Promise<Readiness> {
     const disks = names.map((name) => diskIdIn(this.disks, name));
-    const response = await this.ask({ type: "rollCall", members: disks, needed }, timeoutMs);
-    if (response.type === "attendance") return withNames(response);
+    const response = await this.ask({ type: "readinessCheck", members: disks, needed }, timeoutMs);
+    if (response.type === "readiness") return withNames(response);
     throw failure(response);
   }
 

@@ -4,7 +4,7 @@
  */
 
 import {
-  ComparingReplica,
+  NodeReplica,
   type EngineName,
   engines,
   type LogSettings,
@@ -112,10 +112,10 @@ export function hostGroup<Result>(
   const { id, name, machine, engine = "raft" } = options;
   const log = virtualLog(engine, { voters: [] }, options.log ?? {});
   // A member counts as absent only when it has been silent for long enough to lose its leadership, too.
-  const rollCallTicks = 1 + Math.max(2, Math.ceil((2 * (options.log?.electionMs ?? 0)) / REPLICA_DEFAULTS.retryMs));
-  const config = { ...REPLICA_DEFAULTS, rollCallTicks, ...options.replica };
+  const readinessTicks = 1 + Math.max(2, Math.ceil((2 * (options.log?.electionMs ?? 0)) / REPLICA_DEFAULTS.retryMs));
+  const config = { ...REPLICA_DEFAULTS, readinessTicks, ...options.replica };
   const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
-  const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
+  const replica = new NodeReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });
   const files = node.valuesOf?.({ group: id, logger, onFailure: node.onFatal });
   if (files !== undefined) replica.execution.attach(files);

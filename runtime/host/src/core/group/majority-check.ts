@@ -1,6 +1,6 @@
 /**
  * Checks that a change of members leaves a working majority. The consensus protocols keep every change safe, but they would
- * commit one after which nothing more can be committed. The server and `open` both check here, with a roll call (replica-S33).
+ * commit one after which nothing more can be committed. The server and `open` both check here, with a readiness check (replica-S33).
  */
 
 import type { Index, MembershipChange } from "@quorate/consensus";
@@ -23,7 +23,7 @@ interface MajorityCheck {
  * @throws HostError if the members cannot be asked.
  */
 export async function checkMajority(
-  group: Pick<NodeGroup, "log" | "rollCall">,
+  group: Pick<NodeGroup, "log" | "checkReadiness">,
   node: NodeId,
   changes: readonly MembershipChange[],
   timeoutMs: number,
@@ -37,11 +37,11 @@ export async function checkMajority(
   const needed = ((others.length + Number(willVote)) >> 1) + 1;
   // A member does not count at its new address, which may be wrong.
   const asked = willVote && !has("describe") ? [...others, node] : others;
-  const { hasMajority, absent, unable } = await group.rollCall(asked, needed, timeoutMs);
+  const { hasMajority, absent, unready } = await group.checkReadiness(asked, needed, timeoutMs);
   if (hasMajority) return { basedOn };
   const isPassing = asked.length - absent.length >= needed;
   const cause = isPassing
-    ? `but ${unable.join(", ")} cannot serve calls now`
+    ? `but ${unready.join(", ")} cannot serve calls now`
     : absent.length > 0
       ? `but there is no answer from ${absent.join(", ")}. Start or remove the members that are down first`
       : "because a member does not count until it has moved. Change `members` on all members instead";

@@ -27,7 +27,7 @@ export const METHODS = [
   "read",
   "transfer",
   "reconfigure",
-  "rollCall",
+  "checkReadiness",
   "replaceDisk",
   "move",
   "checkpoint",

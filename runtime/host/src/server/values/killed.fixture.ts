@@ -9,7 +9,7 @@ import fs from "node:fs";
 import { type Disk, nodeDisk } from "@quorate/storage";
 
 import { Database } from "./database.ts";
-import { lastWrite, shelfNode, write } from "./shelf-node.fixture.ts";
+import { lastWrite, blobMapNode, write } from "./blob-map-node.fixture.ts";
 
 let left = Infinity;
 
@@ -33,11 +33,11 @@ for (const name of ["commit", "remove"] as const) {
   };
 }
 
-const { node, shelf, group } = shelfNode(process.argv[2]!, { disk });
+const { node, blobs, group } = blobMapNode(process.argv[2]!, { disk });
 await node.start();
 await group.read("linearizable");
 left = Number(process.argv[3]);
-let n = lastWrite(shelf);
+let n = lastWrite(blobs);
 for (const finish of [() => group.checkpoint(), () => group.defragment()]) {
   for (let i = 0; i < 3; i++) {
     await group.execute(write(++n));

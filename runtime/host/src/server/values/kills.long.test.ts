@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import { assertWrites, databases, KEYS, lastWrite, started, VALUE_BYTES } from "./shelf-node.fixture.ts";
+import { assertWrites, databases, KEYS, lastWrite, started, VALUE_BYTES } from "./blob-map-node.fixture.ts";
 
 test("a process that is killed at any step between log, values and checkpoint loses and leaks nothing", async (t) => {
   const dataDir = temporaryDirectory(t);
@@ -18,11 +18,11 @@ test("a process that is killed at any step between log, values and checkpoint lo
     acknowledged = Math.max(acknowledged, ...(run.stdout.match(/\d+/g) ?? []).map(Number));
     const member = await started(t, dataDir);
     await member.group.read("linearizable");
-    const last = lastWrite(member.shelf);
+    const last = lastWrite(member.blobs);
     assert.ok(last >= acknowledged, `step ${step}`);
     await assertWrites(member, last);
     await member.group.defragment();
-    const { usedBytes } = member.shelf.values.sizes();
+    const { usedBytes } = member.blobs.values.sizes();
     assert.equal(Math.floor(usedBytes / VALUE_BYTES), Math.min(last + 1, KEYS), `step ${step}`);
     assert.equal(databases(dataDir).length, 1);
     await member.node.stop();

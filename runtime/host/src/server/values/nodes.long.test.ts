@@ -7,7 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { Worker } from "node:worker_threads";
 
-import { Shelf } from "@quorate/consensus/conformance";
+import { BlobMap } from "@quorate/consensus/conformance";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
@@ -15,8 +15,8 @@ import { readSurvivor, writeMember } from "../founding.ts";
 import { Node } from "../node.ts";
 import { Channel } from "../thread/channel.ts";
 import { endThread } from "../thread/end-thread.ts";
-import { addShelf, assertWrites, databases, KEYS, started, VALUE_BYTES, write } from "./shelf-node.fixture.ts";
-import type { ShelfMethods } from "./shelf-thread.fixture.ts";
+import { addBlobMap, assertWrites, databases, KEYS, started, VALUE_BYTES, write } from "./blob-map-node.fixture.ts";
+import type { BlobMapMethods } from "./blob-map-thread.fixture.ts";
 
 test("a member gets values from the others when it has fallen behind, and when one of its own is damaged", async (t) => {
   const [directory, names, keys] = [temporaryDirectory(t), ["n1", "n2", "n3"], 200];
@@ -52,8 +52,8 @@ test("a member gets values from the others when it has fallen behind, and when o
   fs.writeFileSync(file!, bytes);
   const damaged = await start(2);
   await damaged.group.read("linearizable");
-  assert.throws(() => damaged.shelf.get(7), /is damaged/);
-  await until(() => damaged.shelf.values.lost.all.size === 0);
+  assert.throws(() => damaged.blobs.get(7), /is damaged/);
+  await until(() => damaged.blobs.values.lost.all.size === 0);
   await assertWrites(damaged, keys - 1, keys);
   await until("the value is repaired in its file", () => fs.readFileSync(file!).includes(Buffer.from(write(7, keys))));
 });
@@ -75,7 +75,7 @@ test("a full disk stops the group, which has all acknowledged values when there 
   while (await first.group.execute(write(last + 1, 250)).then(Number.isInteger, () => false)) last++;
   assert.match(String(thrown), /no space left to write .*\.mdb/);
   mount("remount,size=200m");
-  const resumed = addShelf(first.node);
+  const resumed = addBlobMap(first.node);
   await first.node.resume([1]);
   await resumed.group.defragment();
   await assertWrites(resumed, last, 250);
@@ -87,20 +87,20 @@ test("a group in a thread keeps its values through the end of that thread, and f
   const members = new Map([["n1", { host: "127.0.0.1", port: 0 }]]);
   const node = new Node({ name: "n1", members, dataDir, onFatal: assert.ifError });
   for (let run = 0, n = 0; run < 3; run++) {
-    const url = new URL("shelf-thread.fixture.js", import.meta.url);
+    const url = new URL("blob-map-thread.fixture.js", import.meta.url);
     const worker = new Worker(url, { workerData: dataDir });
     const channel = new Channel({ port: worker, errors: [], onError: assert.ifError });
     const processes = node.hostThread({ channel, onFailure: assert.ifError, onStopped() {} });
-    const shelf = channel.far<ShelfMethods>();
+    const blobs = channel.far<BlobMapMethods>();
     await processes.poll();
     if (run === 0) atEnd(t, () => node.stop());
     await (run === 0 ? node.start() : node.resume([1]));
-    if (run > 0) assert.deepEqual(await shelf.call("get", (n - 1) % KEYS), write(n - 1));
-    for (let i = 0; i < 20; i++) await shelf.call("put", write(n++));
+    if (run > 0) assert.deepEqual(await blobs.call("get", (n - 1) % KEYS), write(n - 1));
+    for (let i = 0; i < 20; i++) await blobs.call("put", write(n++));
     await node.groups[0]!.defragment();
     assert.equal(Math.floor(node.groups[0]!.status().values!.usedBytes / VALUE_BYTES), KEYS);
     // A transaction is running when the thread ends.
-    for (let i = 0; i < 42; i++) await shelf.call("put", write(n++));
+    for (let i = 0; i < 42; i++) await blobs.call("put", write(n++));
     await endThread(worker, (gate) => channel.pause(gate));
     channel.close(new Error("ended"));
     processes.close();
@@ -113,7 +113,7 @@ test("a new cluster begins with the values of a stopped node, and a closed group
   const former = await started(t, from);
   for (let n = 0; n < 100; n++) await former.group.execute(write(n, 80));
   await former.node.stop();
-  const survivor = await readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
+  const survivor = await readSurvivor(from, () => ({ name: "blobs", machine: new BlobMap() }));
   await writeMember(
     { name: "n1", dataDir, founders: ["n1"], clusterToken: "b", origin: { state: "first", replaces: [] } },
     survivor.groups,
@@ -132,8 +132,8 @@ test("no cluster begins with a node that has lost values, and the error names th
   for (let n = 0; n < KEYS; n++) await former.group.execute(write(n));
   await former.group.defragment();
   await former.node.stop();
-  const read = () => readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
-  const refusal = { name: "HostError", message: /^shelf cannot be recovered .* key \d is damaged: .* --omit-damaged$/ };
+  const read = () => readSurvivor(from, () => ({ name: "blobs", machine: new BlobMap() }));
+  const refusal = { name: "HostError", message: /^blobs cannot be recovered .* key \d is damaged: .* --omit-damaged$/ };
 
   const [file] = databases(from);
   const bytes = fs.readFileSync(file!);
@@ -150,7 +150,7 @@ test("no cluster begins with a node that has lost values, and the error names th
  * A state machine that starts a command without reading its values first, so it only notices damage that was found
  * earlier. etcd's store does the same for most of a large range.
  */
-class HastyShelf extends Shelf {
+class HastyBlobMap extends BlobMap {
   override checkCommand(command: Uint8Array): void {
     if (this.values.lost.all.size > 0) super.checkCommand(command);
   }
@@ -168,8 +168,8 @@ test("a recovery that omits damaged values skips and names the command in the lo
   bytes.write("W", bytes.indexOf("write 1;"));
   fs.writeFileSync(file!, bytes);
 
-  const machine = new HastyShelf();
-  const kindOf = () => ({ name: "shelf", machine });
+  const machine = new HastyBlobMap();
+  const kindOf = () => ({ name: "blobs", machine });
   const survivor = await readSurvivor(from, kindOf, { omitsDamaged: true });
   atEnd(t, survivor.close);
   const { omitted } = survivor.groups[0]!;

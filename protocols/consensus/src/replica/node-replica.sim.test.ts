@@ -6,7 +6,7 @@ import { Simulation } from "@quorate/lab";
 
 import { type EngineName, engines, virtualLog } from "../engines.ts";
 import type { VirtualLogVocabulary } from "../virtual-log/messages.ts";
-import { ComparingReplica } from "./comparing-replica.ts";
+import { NodeReplica } from "./node-replica.ts";
 import { REPLICA_DEFAULTS } from "./config.ts";
 import { Journal } from "./journal.ts";
 import type { ReplicaRequest, ReplicaResponse, ReplicaVocabulary } from "./messages.ts";
@@ -43,7 +43,7 @@ class VersionedJournal extends Journal {
   }
 }
 
-type Member = ComparingReplica<VirtualLogVocabulary, number>;
+type Member = NodeReplica<VirtualLogVocabulary, number>;
 
 class Cluster {
   readonly releases = new Map<NodeId, Release>();
@@ -64,7 +64,7 @@ class Cluster {
         const machine = new VersionedJournal(this.releases.get(node) ?? OLD);
         const log = virtualLog(engine, { voters: nodes }, {});
         const quotaBytes = this.quotas.get(node) ?? 100;
-        return new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes: 2 * quotaBytes });
+        return new NodeReplica(log, machine, config, { quotaBytes, memoryQuotaBytes: 2 * quotaBytes });
       },
       latencyMs: [1, [5, 40][(seed >> 1) % 2]!],
       lossPermille: [0, 20, 100][seed % 3]!,
@@ -163,7 +163,7 @@ class Cluster {
 const LOCAL_READ = { type: "read", level: "local" } as const;
 
 for (const engine of Object.keys(engines) as EngineName[]) {
-  test(`${engine}: a feature is rejected until all members have it, and a member can go back until then`, () => {
+  test(`${engine}: a new command is rejected until all members support it, and a member can be downgraded until then`, () => {
     const cluster = new Cluster(engine);
     for (const node of ["a", "b"]) cluster.restart(node, NEW);
     assert.equal(cluster.ask("a", "!early"), "unsupported");
@@ -253,7 +253,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     });
   }
 
-  test(`${engine}: a difference is found while commands never pause`, () => {
+  test(`${engine}: a diverged state is detected under continuous writes`, () => {
     const cluster = new Cluster(engine);
     const { leader, sim } = cluster;
     const [node] = cluster.followers;

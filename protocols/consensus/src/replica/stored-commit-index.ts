@@ -2,10 +2,10 @@
  * Keeps a recent commit index on a replica's disk (replica-S26).
  *
  * Consensus does not need one, since a restarted member learns the commit index from the next leader. But the last
- * survivor of a cluster never has a leader again, and without this mark its backup would end at its last checkpoint.
- * The mark also lets a restarted member replay its log while the election is still running.
+ * survivor of a cluster never has a leader again, and without a stored index its backup would end at its last checkpoint.
+ * The stored index also lets a restarted member replay its log while the election is still running.
  *
- * The mark is a lower bound, and nothing waits for it. It is written together with other records where possible, so
+ * The stored index is a lower bound, and nothing waits for it. It is written together with other records where possible, so
  * that it costs no sync of its own while clients are writing.
  */
 
@@ -14,9 +14,9 @@ import type { Context, VocabularyOf } from "@quorate/kernel";
 import type { Index } from "../log/entry.ts";
 import type { CommittedRecord } from "./messages.ts";
 
-type Ctx = Pick<Context<VocabularyOf<{ Record: CommittedRecord; Timer: "commitMark" }>>, "persist" | "setTimer">;
+type Ctx = Pick<Context<VocabularyOf<{ Record: CommittedRecord; Timer: "storeCommit" }>>, "persist" | "setTimer">;
 
-export class CommitMark {
+export class StoredCommitIndex {
   /** The commit index that was last written to disk, or recovered from it. */
   index: Index = 0;
   /**
@@ -42,7 +42,7 @@ export class CommitMark {
       ctx.persist({ type: "committed", index: committed });
     } else if (this.armedAt === undefined) {
       this.armedAt = this.index;
-      ctx.setTimer("commitMark", quietMs);
+      ctx.setTimer("storeCommit", quietMs);
     }
   }
 

@@ -1,6 +1,14 @@
 /**
- * A replica that detects when its state has diverged from the other members' (replica-S14 to replica-S18 of
- * PROTOCOL.md).
+ * The replica that a real node runs. `Replica` is the textbook replicated state machine, and this subclass adds what a
+ * cluster needs in operation. It mostly routes events to one helper class for each job:
+ *
+ * - Detecting a diverged state, and agreeing on the cluster version and the quotas: `Reports` (replica-S14 to
+ *   replica-S18 of PROTOCOL.md).
+ * - Fetching large values that the disk has lost: `ValueRepair` (replica-S22).
+ * - Replaying the log after a restart without waiting for a leader: `StoredCommitIndex` (replica-S26).
+ * - Running a state machine that works outside the replica: `ProgressWatch` and `SnapshotTurns` (replica-S29 to
+ *   replica-S32).
+ * - Checking that a majority is ready before a change of members: `ReadinessChecks` (replica-S33).
  *
  * Each member regularly sends the others a report with the version that it supports, its configured quota, and digests
  * of its state. The leader derives the cluster's settings from these reports, and each member checks that its own state
@@ -18,7 +26,7 @@ import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts
 import { members } from "../membership/quorum.ts";
 import type { ValueRef } from "../values/value-disk.ts";
 import { areEqual, laterVersionText, NO_QUOTAS, type Quotas, settingsEntry } from "./cluster-settings.ts";
-import { CommitMark } from "./commit-mark.ts";
+import { StoredCommitIndex } from "./stored-commit-index.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
 import { ProgressWatch } from "./external-state.ts";
@@ -32,7 +40,7 @@ import type {
 } from "./messages.ts";
 import { Replica } from "./replica.ts";
 import { Reports } from "./reports.ts";
-import { RollCalls } from "./roll-calls.ts";
+import { ReadinessChecks } from "./readiness-checks.ts";
 import { SnapshotTurns } from "./snapshot-turns.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { ValueRepair } from "./value-repair.ts";
@@ -62,15 +70,15 @@ interface HeldCommand {
   readonly ref: ValueRef;
 }
 
-export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> {
+export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   /** The reason why this replica refuses clients, or "" while it serves them. */
   fault = "";
   readonly repair: ValueRepair = new ValueRepair();
   private held: HeldCommand[] = [];
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
-  private readonly commitMark: CommitMark = new CommitMark();
-  private readonly rollCalls: RollCalls = new RollCalls();
+  private readonly storedCommit: StoredCommitIndex = new StoredCommitIndex();
+  private readonly readiness: ReadinessChecks = new ReadinessChecks();
   private readonly turns: SnapshotTurns = new SnapshotTurns();
   private readonly progress: ProgressWatch = new ProgressWatch();
   /**
@@ -79,7 +87,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private isSlow = false;
   private isReportedSlow = false;
   /**
-   * Whether this disk has joined the cluster with a stored state that it must not use, and has no other one on it yet
+   * Whether this disk joined with a stored state that it must not use, and has no checkpoint of the cluster's state yet
    * (replica-S29).
    */
   private isNew = false;
@@ -128,8 +136,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     return this.isNew && this.applied === 0;
   }
 
-  /** Whether this member can serve clients now, so that it counts in a roll call. */
-  private get isWorking(): boolean {
+  /** Whether this member can serve clients now, so that it counts in a readiness check. */
+  private get isReady(): boolean {
     return this.hasCaughtUp && this.fault === "" && this.leader !== undefined && this.isMachineReady;
   }
 
@@ -154,7 +162,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * the log may be as large as that state, and need not fit into memory (replica-S32).
    */
   private recoverCommitted(index: Index): void {
-    this.commitMark.index = index;
+    this.storedCommit.index = index;
     const { log, execution, machine } = this;
     const canSkip = (): boolean => machine.external?.isAhead === true && execution.isIdle;
     // Without a checkpoint, nothing shows that the stored state comes from this log.
@@ -169,7 +177,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       checkpoints.logged(entry.data.length);
       execution.applyNext();
     }
-    // Compacting takes as long as the kept entries are many, so it is not done for each record.
+    // Compaction takes time in proportion to the number of kept entries, so it is not done for each record.
     if (step() > before) log.compact(log.snapshotMeta(this.applied), SKIPPED_KEEP_BYTES, Infinity);
   }
 
@@ -178,8 +186,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // Only the founders' disks have no tag.
     this.isNew = this.machine.external?.isStored === true && tagOf(ctx.self) !== "" && this.applied === 0;
     super.onStart(ctx);
-    const { index } = this.commitMark;
-    if (index > 0) this.report(ctx, { type: "committed", index });
+    const { index } = this.storedCommit;
+    if (index > 0) this.tellLog(ctx, { type: "committed", index });
     // Catch up with the leader right away instead of at the first local read, because client-facing servers and health
     // checks wait until the replica has caught up.
     this.reads.catchUp();
@@ -193,13 +201,13 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
     // If the machine hangs before it has even begun the snapshot, stay silent, so that the receiver turns to another
     // member. The snapshot itself may take any time (replica-S30).
-    if (message.type === "pieceRequest" && this.progress.isGivenUp && !this.machine.external!.isTakingSnapshot) return;
+    if (message.type === "pieceRequest" && this.progress.isHung && !this.machine.external!.isTakingSnapshot) return;
     if (message.type === "turn") return this.turns.onMessage(ctx, from, message);
-    if (message.type === "rollCall") {
+    if (message.type === "readinessCheck") {
       // Answer without waiting for the disk, because the answer promises nothing.
-      return ctx.sendEagerly(from, { ...message, type: "present", isWorking: this.isWorking });
+      return ctx.sendEagerly(from, { ...message, type: "readinessReply", isReady: this.isReady });
     }
-    if (message.type === "present" && message.incarnation === this.incarnation) return this.rollCalls.onPresent(ctx, from, message);
+    if (message.type === "readinessReply" && message.incarnation === this.incarnation) return this.readiness.onReply(ctx, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
@@ -217,10 +225,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
-    if (timer === "commitMark") return this.commitMark.onTimer();
+    if (timer === "storeCommit") return this.storedCommit.onTimer();
     if (timer === "retry") {
       this.repair.repeat(ctx);
-      this.rollCalls.repeat(ctx, this.incarnation);
+      this.readiness.repeat(ctx, this.incarnation);
     }
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
@@ -241,7 +249,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.hasProposed = false;
     this.proposeSettings(ctx);
     if (execution.stop?.type === "discarded") this.fetchSnapshot(ctx);
-    for (const to of this.unsent.splice(0)) this.report(ctx, { type: "snapshotFailed", to });
+    for (const to of this.unsent.splice(0)) this.tellLog(ctx, { type: "snapshotFailed", to });
   }
 
   override onRequest(ctx: Ctx<L, R>, id: RequestId, request: ReplicaRequest): void {
@@ -251,15 +259,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
-    if (type === "rollCall")
-      return this.rollCalls.begin(ctx, this.incarnation, id, request, this.isWorking, this.config.rollCallTicks);
+    if (type === "readinessCheck")
+      return this.readiness.begin(ctx, this.incarnation, id, request, this.isReady, this.config.readinessTicks);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);
       return ctx.replyEagerly(id, { type: "noted" });
     }
-    const isOfClient = type === "execute" || type === "open" || type === "read";
-    if (isOfClient && this.fault !== "") return this.reject(ctx, id, "stopped");
+    const isFromClient = type === "execute" || type === "open" || type === "read";
+    if (isFromClient && this.fault !== "") return this.reject(ctx, id, "stopped");
     if (type === "execute" && this.holdsBack(ctx, id, request)) return;
     super.onRequest(ctx, id, request);
   }
@@ -272,8 +280,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     else super.onIdle(ctx);
     // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
     // checkpoint's state, so it has to be persisted again.
-    if (checkpoints.lastState !== before) this.commitMark.index = 0;
-    this.commitMark.onIdle(ctx, this.execution.lastCommitted, this.config.commitMarkMs);
+    if (checkpoints.lastState !== before) this.storedCommit.index = 0;
+    this.storedCommit.onIdle(ctx, this.execution.lastCommitted, this.config.storeCommitMs);
     this.showFault(ctx);
   }
 
@@ -285,7 +293,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     super.onIdle(ctx);
     // A machine that hangs would keep its turn for ever.
     const { isPaused, isTakingSnapshot } = machine.external!;
-    const hangs = isTakingSnapshot ? this.progress.isGivenUp : this.isMachineStalled;
+    const hangs = isTakingSnapshot ? this.progress.isHung : this.isMachineStalled;
     // The turn includes writing the checkpoint, which slows this member's log. Two such members would slow the majority.
     const isWriting = compaction.checkpoints.lastState?.isStored === false && !compaction.wantsTurn;
     const facts = {
@@ -309,7 +317,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override record(record: L["Record"]): ReplicaRecord<L> {
-    this.commitMark.isDue = true;
+    this.storedCommit.isDue = true;
     return super.record(record);
   }
 
@@ -323,7 +331,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * replica could be stuck at that command for ever.
    */
   private holdsBack(ctx: Ctx<L, R>, id: RequestId, request: HeldCommand["request"]): boolean {
-    const ref = this.execution.lackOf(request.command);
+    const ref = this.execution.lostValueOf(request.command);
     if (ref === undefined) return false;
     const { lost } = this.machine.values!;
     if (lost.all.get(ref)?.status === "fetching") this.held.push({ id, request, ref });
@@ -356,7 +364,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * Explains why this replica is stuck, if a committed command needs a large value that the disk has lost and no other
    * member has supplied. Otherwise "".
    */
-  private get lackOfValue(): string {
+  private get lostValueFault(): string {
     const { awaited, machine, applied } = this.execution;
     const value = awaited === undefined ? undefined : machine.values?.lost.all.get(awaited);
     if (value?.status !== "unavailable") return "";
@@ -380,10 +388,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const slow = this.isSlow || this.isCongested || this.isMachineStalled || isPilingUp;
     if (slow === this.isReportedSlow) return;
     this.isReportedSlow = slow;
-    this.report(ctx, { type: "health", slow });
+    this.tellLog(ctx, { type: "health", slow });
   }
 
-  /** A member may have the whole log although its machine has no state, or is about to fail. Its vote could then cost the majority. */
+  /** Lets the log promote only learners whose state is usable. A learner may have the whole log although its machine has no state, and would then weaken the majority. */
   private limitPromotions(): void {
     if (this.machine.external !== undefined) this.log.limitPromotions?.(this.reports.sources);
   }
@@ -421,24 +429,24 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // one by itself, so the leader of an empty log repeats the settings (replica-S29).
     const needsEntry = this.machine.external !== undefined && this.log.lastIndex === 0;
     if (!this.hasProposed && !needsEntry) return;
-    this.report(ctx, { type: "propose", data: settingsEntry(next) });
+    this.tellLog(ctx, { type: "propose", data: settingsEntry(next) });
   }
 
   private compare(ctx: Ctx<L, R>): void {
-    const verdict = this.reports.verdict([ctx.self, this.ownReport], this.log.configuration);
+    const result = this.reports.compare([ctx.self, this.ownReport], this.log.configuration);
     const intervals = this.dispute?.intervals ?? 0;
     this.dispute = undefined;
-    if (verdict.type !== "agreed") {
-      const reason = `the state differs from that of ${verdict.others.join(" and ")}`;
-      if (verdict.type === "disputed") this.dispute = { intervals, reason };
-      else this.discard(ctx, `${reason} after entry ${verdict.index}`);
+    if (result.type !== "agreed") {
+      const reason = `the state differs from that of ${result.others.join(" and ")}`;
+      if (result.type === "disputed") this.dispute = { intervals, reason };
+      else this.discard(ctx, `${reason} after entry ${result.index}`);
     }
     this.showFault(ctx);
   }
 
   private showFault(ctx: Ctx<L, R>): void {
     const { stop } = this.execution;
-    let fault = stop?.reason ?? this.lackOfValue;
+    let fault = stop?.reason ?? this.lostValueFault;
     if (stop?.type === "discarded") {
       const isAlone = members(this.log.configuration).length === 1;
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
@@ -468,7 +476,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private fetchSnapshot(ctx: Ctx<L, R>): void {
     // Hand over the leadership. The service on the leader has extra duties, such as expiring sessions, and cannot
     // perform them without a usable state.
-    if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
+    if (this.log.role === "leader") this.tellLog(ctx, { type: "transfer", to: undefined });
     const { sources } = this.reports;
     if (sources.length === 0 || this.receiver.isReceiving) return;
     const request = { type: "sendSnapshot", to: ctx.self, atLeast: Math.max(this.applied, 1) } as const;
@@ -491,7 +499,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // The disk keeps the discarded state until the next checkpoint. If the node restarts before then, it fetches
     // another snapshot.
     if (meta.index <= execution.lastCommitted) this.onInstalled(ctx, meta);
-    else this.report(ctx, { type: "install", meta, senderTerm });
+    else this.tellLog(ctx, { type: "install", meta, senderTerm });
     this.endTransfer(ctx, from, message);
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
   }

@@ -32,13 +32,13 @@ export interface OpenedSnapshot {
  * The first phase of a snapshot transfer, in which large values are read from the live state before the snapshot is
  * opened. `index` is the last applied entry. `reader` is undefined if the state machine keeps no large values.
  */
-export interface RunningValues {
+export interface LiveValues {
   readonly index: Index;
   readonly reader: ValueReader | undefined;
 }
 
 /** The parts of a replica that a snapshot describes. */
-export interface Original<L extends LogVocabulary, R> {
+export interface SnapshotOrigin<L extends LogVocabulary, R> {
   readonly log: OrderedLog<L>;
   readonly execution: Execution<R>;
 }
@@ -47,7 +47,7 @@ export interface Original<L extends LogVocabulary, R> {
  * Decides how a snapshot transfer begins. Normally it first sends the large values of the live state, and opens the
  * snapshot later. If there are no large values, it opens the snapshot at once where possible.
  */
-export function beginningOf<L extends LogVocabulary, R>(original: Original<L, R>): OpenedSnapshot | RunningValues {
+export function beginningOf<L extends LogVocabulary, R>(original: SnapshotOrigin<L, R>): OpenedSnapshot | LiveValues {
   const { applied: index, machine } = original.execution;
   const { values } = machine;
   if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
@@ -61,7 +61,7 @@ export function beginningOf<L extends LogVocabulary, R>(original: Original<L, R>
  * Whether a snapshot can be opened now. It cannot while an entry is half applied (replica-S19). If the log has switched
  * to another engine, all entries up to that switch must have been applied, too (virtual-log-G7).
  */
-export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original<L, R>): boolean {
+export function canOpen<L extends LogVocabulary, R>({ log, execution }: SnapshotOrigin<L, R>): boolean {
   return !execution.isUnfinished && execution.applied >= (log.start ?? 0);
 }
 
@@ -70,13 +70,13 @@ export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original
  * already sent.
  */
 export function openSnapshot<L extends LogVocabulary, R>(
-  { log, execution }: Original<L, R>,
+  { log, execution }: SnapshotOrigin<L, R>,
   omitted: ValueRef,
 ): OpenedSnapshot {
   return { meta: log.snapshotMeta(execution.applied), term: log.term, source: execution.snapshot(omitted) };
 }
 
-export class Outgoing {
+export class OutgoingTransfer {
   readonly incarnation: number;
   readonly stream: number;
   /** The leader that asked for this transfer, if this node sends on its behalf. */
@@ -85,7 +85,7 @@ export class Outgoing {
    * How often the retry timer has fired since the receiver last sent a request. A request does not count if it
    * acknowledges fewer pieces than the sender has already dropped.
    */
-  quietTurns = 0;
+  quietTicks = 0;
   /** The last log index that the snapshot covers. Until the snapshot is opened, this is only a lower bound. */
   index: Index = 0;
   /** Reads the large values from the running state. Undefined once the snapshot is open. */
@@ -106,7 +106,7 @@ export class Outgoing {
   private checksum = 0;
   private isRead = false;
 
-  constructor(incarnation: number, stream: number, requestedBy: NodeId | undefined, from: OpenedSnapshot | RunningValues) {
+  constructor(incarnation: number, stream: number, requestedBy: NodeId | undefined, from: OpenedSnapshot | LiveValues) {
     this.incarnation = incarnation;
     this.stream = stream;
     this.requestedBy = requestedBy;

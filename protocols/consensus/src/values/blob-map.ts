@@ -10,7 +10,7 @@ import type { SnapshotSink, SnapshotSource, StateMachine, ValueName } from "../r
 import type { ValueRef } from "./value-disk.ts";
 import { Values } from "./values.ts";
 
-class ShelfState {
+class BlobMapState {
   readonly format = 1;
   readonly values: Values = new Values();
   readonly keys: Map<number, { readonly ref: ValueRef; readonly checksum: number }> = new Map();
@@ -28,9 +28,9 @@ class ShelfState {
  * Answers each command with the checksum of the value that it replaces, or 0 if there was none. So each command has to
  * read a value.
  */
-export class Shelf implements StateMachine<number> {
+export class BlobMap implements StateMachine<number> {
   readonly results: Codec<number> = uint;
-  private state = new ShelfState();
+  private state = new BlobMapState();
 
   get values(): Values {
     return this.state.values;
@@ -79,11 +79,11 @@ export class Shelf implements StateMachine<number> {
   }
 
   receive(): SnapshotSink {
-    return new RowSnapshotSink(new ShelfState());
+    return new RowSnapshotSink(new BlobMapState());
   }
 
   install(sink: SnapshotSink): void {
-    this.state = (sink as RowSnapshotSink<ShelfState>).rows; // `receive` created this sink.
+    this.state = (sink as RowSnapshotSink<BlobMapState>).rows; // `receive` created this sink.
   }
 
   digest(): number {
