@@ -22,10 +22,10 @@ for (let slice = 1; slice < SLICES; slice++) {
 /**
  * The checksum of `bytes[start, end)`, as an unsigned 32-bit integer.
  *
- * @param seed - The checksum of the preceding bytes.
+ * @param before - The checksum of the preceding bytes.
  */
-export function crc32c(bytes: Uint8Array, start: number = 0, end: number = bytes.length, seed: number = 0): number {
-  let crc = ~seed;
+export function crc32c(bytes: Uint8Array, start: number = 0, end: number = bytes.length, before: number = 0): number {
+  let crc = ~before;
   let at = start;
   const table = TABLE;
   if (end - start > MIN_SLICED_BYTES) {

@@ -103,7 +103,7 @@ function embedded(): [Embedded<Whole, Part>, Recorder, Listener] {
   return [new Embedded<Whole, Part>(recorder, listener), recorder, listener];
 }
 
-test("a part's messages, timers, records and notes are wrapped in those of the whole", () => {
+test("an embedded process's messages, timers, records and notes are wrapped in those of the outer process", () => {
   const [ctx, recorder] = embedded();
   ctx.send("b", "m");
   ctx.sendEagerly("b", "e");
@@ -121,7 +121,7 @@ test("a part's messages, timers, records and notes are wrapped in those of the w
   ]);
 });
 
-test("a part's responses and outputs reach the whole at once, in either form (K8)", () => {
+test("an embedded process's responses and outputs reach the outer process at once, eager or not (K8)", () => {
   const [ctx, recorder, listener] = embedded();
   ctx.persist("r");
   ctx.output("1");
@@ -137,7 +137,7 @@ test("a part's responses and outputs reach the whole at once, in either form (K8
   assert.deepEqual(recorder.calls, [["persist", { part: "r" }]], "the driver receives no effect");
 });
 
-test("a part shares the whole's positions, time, name and random choices", () => {
+test("an embedded process shares the outer process's positions, time, name and random choices", () => {
   const [ctx, recorder] = embedded();
   recorder.persist({ part: "of another part" });
   assert.equal(ctx.persist("r"), 2);
@@ -148,13 +148,13 @@ test("a part shares the whole's positions, time, name and random choices", () =>
   assert.equal(ctx.choose(10), 9);
 });
 
-test("the whole completes a part's checkpoint", () => {
+test("the outer process adds its own records to an embedded process's checkpoint", () => {
   const [ctx, recorder] = embedded();
   ctx.checkpoint(["r"]);
   assert.deepEqual(recorder.calls, [["checkpoint", [{ part: "whole" }, { part: "r" }]]]);
 });
 
-test("parts can be nested, with one wrapper per level", () => {
+test("embedded processes can be nested, with one wrapper per level", () => {
   const [ctx, recorder] = embedded();
   class Inner extends Listener {
     override message(): never {

@@ -22,8 +22,8 @@ export interface Format<V extends Vocabulary, P extends Process<V>> {
   state(process: P): string;
 }
 
-const DEEP = 3;
-const LONG = 8;
+const MAX_DEPTH = 3;
+const MAX_ITEMS = 8;
 
 /** Formats any plain data that has no notation of its own: the `type` first, then the other fields. */
 export function plainText(value: unknown): string {
@@ -41,7 +41,7 @@ function show(value: unknown, depth: number): string {
   if (value === undefined) return "nothing";
   if (typeof value === "bigint") return value.toString();
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
-  if (depth >= DEEP) return "…";
+  if (depth >= MAX_DEPTH) return "…";
   if (value instanceof Map) {
     return list(
       [...value].map(([key, each]) => `${String(key)}:${show(each, depth + 1)}`),
@@ -66,8 +66,8 @@ function show(value: unknown, depth: number): string {
 }
 
 function list(words: readonly string[], [open, close]: string): string {
-  const left = words.length - LONG;
-  const shown = left > 0 ? [...words.slice(0, LONG), `and ${left} more`] : words;
+  const left = words.length - MAX_ITEMS;
+  const shown = left > 0 ? [...words.slice(0, MAX_ITEMS), `and ${left} more`] : words;
   return `${open}${shown.join(" ")}${close}`;
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { OneAtATime } from "./one-at-a-time.ts";
 
-test("work starts when the work before it has ended, also after a failure", async () => {
+test("a task starts when the task before it has ended, also after a failure", async () => {
   const turns = new OneAtATime();
   const events: string[] = [];
   const first = turns.run(async () => {

@@ -40,7 +40,7 @@ test("a seed always results in the recorded random numbers", () => {
   assert.equal(new Random(7).fork(2).next(), 520509045);
 });
 
-test("the same seed gives the same draws, and another seed others", () => {
+test("the same seed gives the same numbers, and another seed gives different ones", () => {
   const draw = (seed: number) => {
     const random = new Random(seed);
     return Array.from({ length: 20 }, () => random.next());

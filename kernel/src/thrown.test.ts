@@ -14,7 +14,7 @@ test("a DOMException from another context, such as the reason of an aborted sign
   assert.equal(isError({ [Symbol.toStringTag]: "DOMException" }), true);
 });
 
-test("other values are no errors, even if they have a message", () => {
+test("a plain object is not an error, even if it has a message", () => {
   for (const value of [undefined, null, "text", { message: "text" }]) assert.equal(isError(value), false);
   assert.deepEqual([messageOf("text"), asError(7).message], ["text", "7"]);
 });

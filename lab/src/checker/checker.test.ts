@@ -119,7 +119,7 @@ test("a message that violates an invariant is found in the step that sends it", 
   assert.equal(Path.along(broken, violation!.trace).broken, violation!.invariant);
 });
 
-test("requests follow one that had no effect", () => {
+test("a request without effect does not block the node's later requests", () => {
   const asks = ["elsewhere", "b"].map((to) => ({ node: "a", request: { to, add: 1 } }));
   const { unreached } = check(model({ asks, sometimes: { "b has one": (view) => totalOf(view, "b") === 1 } }));
   assert.deepEqual(unreached, []);
@@ -373,7 +373,7 @@ test("nodes with different requests are not symmetric", () => {
   assert.throws(() => check(model({ symmetry: { nodes: ["a", "b"] } })), /b must have the same requests/);
 });
 
-test("symmetry reduction is exact with many nodes as with few", () => {
+test("symmetry reduction is as exact with many nodes as with few", () => {
   // There are six nodes, and each sends one message to another node. A state consists of nothing but who has sent to
   // whom.
   class Teller extends Adder {

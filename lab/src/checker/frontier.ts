@@ -3,7 +3,7 @@
  * integers.
  */
 
-import type { Body } from "./space.ts";
+import type { PackedState } from "./space.ts";
 
 const CHUNK = 1 << 16;
 /**
@@ -21,7 +21,7 @@ export class Frontier {
   private readingChunk = 0;
   private readingAt = 0;
 
-  push(number: number, { data, at, length, low, high }: Body): void {
+  push(number: number, { data, at, length, low, high }: PackedState): void {
     const room = HEAD + length;
     let chunk = this.chunks.at(-1);
     if (chunk === undefined || this.used + room > chunk.length) {
@@ -41,7 +41,7 @@ export class Frontier {
   }
 
   /** Reads the next state into `body`, which is valid until the next read. Returns the state's id. */
-  read(body: Body): number {
+  read(body: PackedState): number {
     let chunk = this.chunks[this.readingChunk]!;
     if (this.readingAt >= chunk.length || chunk[this.readingAt] === -1) {
       // Drop the chunk that has been read, so that its memory can be freed.

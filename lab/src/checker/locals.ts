@@ -184,7 +184,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
       event.type === "note" ? (model.markOf?.(event.note, id) ?? []) : [],
     );
     const bound = state.process === undefined ? undefined : model.beyond?.(state.process, id);
-    const silent = packets.length === 0 && marks.length === 0 && !seen.some((at) => this.isNews(at));
+    const silent = packets.length === 0 && marks.length === 0 && !seen.some((at) => this.affectsHistory(at));
     const idle = silent && next === before;
     return { next, sent: packets, seen, marks, choices, idle, failure, bound };
   }
@@ -193,7 +193,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
    * Whether this event could change the history variable each time that it occurs. That holds for every event except
    * `step`, which only reports the node's state.
    */
-  private isNews(seen: number): boolean {
+  private affectsHistory(seen: number): boolean {
     return this.seenEvents.at(seen).event.type !== "step";
   }
 

@@ -23,7 +23,7 @@ export class Observations<V extends Vocabulary, P extends Process<V>, H> {
    * Caches the violated invariant for each observation id. An entry is null if no invariant is violated, and missing if
    * the observation has not been checked yet.
    */
-  private readonly breaches: (string | null)[] = [];
+  private readonly violations: (string | null)[] = [];
 
   constructor(model: Model<V, P, H>, seenEvents: Interner<SeenEvent<V, P>>) {
     this.model = model;
@@ -47,10 +47,10 @@ export class Observations<V extends Vocabulary, P extends Process<V>, H> {
 
   /** Returns the name of the invariant that the observation with this id violates. */
   broken(number: number): string | undefined {
-    const known = this.breaches[number];
+    const known = this.violations[number];
     if (known !== undefined) return known ?? undefined;
     const broken = brokenByRun(this.model, this.values.at(number));
-    this.breaches[number] = broken ?? null;
+    this.violations[number] = broken ?? null;
     return broken;
   }
 

@@ -10,7 +10,7 @@ import { type Action, actionText } from "./action.ts";
 import { Frontier } from "./frontier.ts";
 import { checkModel, type Model, type View } from "./model.ts";
 import { Path } from "./path.ts";
-import { type Beginning, type Body, Space } from "./space.ts";
+import { type InitialState, type PackedState, Space } from "./space.ts";
 import { Steps } from "./steps.ts";
 import { SymmetryReduction } from "./symmetry.ts";
 import { synchronousModel } from "./synchronous-model.ts";
@@ -80,7 +80,7 @@ export interface Violation<V extends Vocabulary> {
  * Where an invariant was violated. If `within` is true, the violation happened during a step out of `state`. Otherwise
  * `state` itself violates the invariant.
  */
-interface Breach {
+interface ViolationSite {
   readonly invariant: string;
   readonly state: number;
   readonly within: boolean;
@@ -122,14 +122,14 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   private readonly table = new FingerprintTable();
   private readonly unreached: Map<string, ((view: View<V, P, H>) => boolean) | undefined>;
   private readonly bounds = new Map<string, number>();
-  private readonly scratch: Body = { data: new Int32Array(64), at: 0, length: 0, low: 0, high: 0 };
+  private readonly scratch: PackedState = { data: new Int32Array(64), at: 0, length: 0, low: 0, high: 0 };
   private next = new Frontier();
   private transitions = 0;
   private depth = 0;
   private ends = 0;
   private represented = 0;
   private number = 0;
-  private breach: Breach | undefined;
+  private site: ViolationSite | undefined;
   /** The actions that lead to each initial state, by the state's id. */
   private readonly roots = new Map<number, readonly Action<V>[]>();
   /** Whether fingerprints are updated incrementally. */
@@ -154,12 +154,12 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   run(): Verdict<V> {
-    for (const { numbers, actions } of this.beginnings()) {
+    for (const { numbers, actions } of this.initialStates()) {
       const { size } = this.table;
       this.writeScratch(numbers);
       if (this.arrive(-1)) this.roots.set(size, actions);
     }
-    while (this.next.count > 0 && this.breach === undefined && !this.stopped) this.level();
+    while (this.next.count > 0 && this.site === undefined && !this.stopped) this.level();
     return this.verdict();
   }
 
@@ -167,9 +167,9 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
    * Returns the initial states with the actions that lead to them. There are several if nodes make random choices when
    * they start.
    */
-  private beginnings(): readonly Beginning<V>[] {
+  private initialStates(): readonly InitialState<V>[] {
     const { from } = this.options;
-    if (from === undefined) return this.space.beginnings();
+    if (from === undefined) return this.space.initialStates();
     return [{ numbers: this.space.along(Path.along(this.model, from)), actions: from }];
   }
 
@@ -180,8 +180,8 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     const visit = (): boolean => this.visit();
     for (let i = 0; i < level.count; i++) {
       this.number = level.read(body);
-      if (!this.steps.expand(body, visit) && this.breach === undefined) this.finish(body);
-      if (this.breach !== undefined) return;
+      if (!this.steps.expand(body, visit) && this.site === undefined) this.finish(body);
+      if (this.site !== undefined) return;
       if (this.number % REPORT_EVERY === 0) this.report(level.count - i);
       if (this.stopped) return;
     }
@@ -206,7 +206,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     const { outcome } = steps;
     this.transitions++;
     if (outcome.failure !== undefined) {
-      this.breach = { invariant: outcome.failure, state: this.number, within: true };
+      this.site = { invariant: outcome.failure, state: this.number, within: true };
       return true;
     }
     if (outcome.bound !== undefined) return this.cut(outcome.bound);
@@ -226,7 +226,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
       this.arrive(this.number);
     }
     if (this.table.size >= (this.options.maxStates ?? MAX_STATES)) this.stopped = true;
-    return this.breach !== undefined || this.stopped;
+    return this.site !== undefined || this.stopped;
   }
 
   private cut(bound: string): false {
@@ -263,7 +263,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     this.represented += this.canon?.orbit ?? 1;
     const broken = space.broken(scratch);
     if (broken !== undefined) {
-      this.breach = { invariant: broken, state: number, within: false };
+      this.site = { invariant: broken, state: number, within: false };
       return;
     }
     for (const [name, holds] of this.unreached) {
@@ -272,28 +272,28 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Counts a state in which no step is possible, and checks the model's `atEnd` condition on it. */
-  private finish(body: Body): void {
+  private finish(body: PackedState): void {
     this.ends++;
     const broken = this.model.atEnd?.(this.space.view(body));
-    if (broken !== undefined) this.breach = { invariant: broken, state: this.number, within: false };
+    if (broken !== undefined) this.site = { invariant: broken, state: this.number, within: false };
   }
 
   /**
    * Reconstructs the run that leads to a violation. Symmetry reduction may have renamed the nodes in each stored state
    * differently. So the steps are computed again, which gives each node one name throughout the run.
    */
-  private trace({ state, within }: Breach): readonly Action<V>[] {
+  private trace({ state, within }: ViolationSite): readonly Action<V>[] {
     const numbers: number[] = [];
     for (let at = state; at >= 0; at = this.table.parentOf(at)) numbers.push(at);
     const root = numbers.pop()!;
-    const { numbers: first, actions } = this.beginnings().find(({ numbers: begin }) => {
+    const { numbers: first, actions } = this.initialStates().find(({ numbers: begin }) => {
       this.writeScratch(begin);
       return this.isIn(root);
     })!;
     const trace = [...(this.roots.get(root) ?? actions)];
     let body = this.space.body(first);
     for (const number of numbers.toReversed()) {
-      let after: Body | undefined;
+      let after: PackedState | undefined;
       this.steps.expand(body, () => {
         this.copyStep();
         const real = Array.from(this.scratch.data.subarray(0, this.scratch.length));
@@ -322,25 +322,25 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     return this.table.is(number, this.scratch.low, this.scratch.high);
   }
 
-  private violation(breach: Breach): Violation<V> {
-    const trace = this.trace(breach);
+  private violation(site: ViolationSite): Violation<V> {
+    const trace = this.trace(site);
     // Symmetry reduction may have renamed the nodes in the violation's text. Replay the trace to get a text whose names
     // match the trace.
     const broken = this.canon && Path.along(this.model, trace).broken;
     const lines = trace.map((action) => actionText(action, this.model.format));
-    return { invariant: broken ?? breach.invariant, trace, lines };
+    return { invariant: broken ?? site.invariant, trace, lines };
   }
 
   private verdict(): Verdict<V> {
-    const { table, transitions, depth, bounds, breach, ends, space, represented } = this;
+    const { table, transitions, depth, bounds, site, ends, space, represented } = this;
     return {
       states: table.size,
       transitions,
       depth,
-      coverage: this.stopped || breach !== undefined ? "stopped" : bounds.size > 0 ? "bounded" : "exhaustive",
+      coverage: this.stopped || site !== undefined ? "stopped" : bounds.size > 0 ? "bounded" : "exhaustive",
       bounds,
       collisionProbability: table.collisionProbability,
-      violation: breach && this.violation(breach),
+      violation: site && this.violation(site),
       unreached: [...this.unreached.keys()],
       represented,
       ends,

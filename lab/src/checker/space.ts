@@ -18,7 +18,7 @@ import type { Path } from "./path.ts";
  * One state of the cluster, stored as `length` integers in `data` from index `at`. `low` and `high` are the halves of
  * its fingerprint.
  */
-export interface Body {
+export interface PackedState {
   data: Int32Array;
   at: number;
   length: number;
@@ -27,7 +27,7 @@ export interface Body {
 }
 
 /** An initial state, and the actions that lead to it. */
-export interface Beginning<V extends Vocabulary> {
+export interface InitialState<V extends Vocabulary> {
   readonly numbers: readonly number[];
   readonly actions: readonly Action<V>[];
 }
@@ -62,7 +62,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Returns the model's initial states. There are several if nodes make random choices when they start. */
-  beginnings(): readonly Beginning<V>[] {
+  initialStates(): readonly InitialState<V>[] {
     const blanks = this.model.nodes.map((_, node) => this.locals.blank(node));
     let states: readonly Draft<V>[] = [{ states: blanks, history: 0, packets: [], actions: [] }];
     for (const [node, id] of this.model.nodes.entries()) {
@@ -112,7 +112,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Builds a state from its integers, and computes its fingerprint. */
-  body(numbers: readonly number[]): Body {
+  body(numbers: readonly number[]): PackedState {
     const data = Int32Array.from(numbers);
     const body = { data, at: 0, length: data.length, low: 0, high: 0 };
     this.fingerprint(body);
@@ -120,7 +120,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Computes the fingerprint of a whole state. */
-  fingerprint(body: Body): void {
+  fingerprint(body: PackedState): void {
     const { data, at, length } = body;
     const header = this.layout.length;
     let [low, high] = [0, 0];
@@ -138,7 +138,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
    * On an ordered link, a message's hash must depend only on its position in that link's queue. This returns the offset
    * to add to the message's index in the state, so that the messages of other links do not affect the hash.
    */
-  private shift({ data, at }: Body, place: number): number {
+  private shift({ data, at }: PackedState, place: number): number {
     const header = this.layout.length;
     const link = this.linkOf(data[at + place]!);
     let first = place;
@@ -153,7 +153,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** A state as invariants see it. */
-  view(body: Body): View<V, P, H> {
+  view(body: PackedState): View<V, P, H> {
     const { data, at, length } = body;
     return {
       nodes: this.model.nodes.map((id, i) => this.nodeView(id, data[at + i]!)),
@@ -166,7 +166,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Returns the name of the invariant that a state violates. */
-  broken(body: Body): string | undefined {
+  broken(body: PackedState): string | undefined {
     const observation = body.data[body.at + this.layout.history]!;
     const broken = this.histories.broken(observation);
     if (broken !== undefined || !this.checksStates) return broken;

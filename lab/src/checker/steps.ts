@@ -10,10 +10,10 @@ import type { Action } from "./action.ts";
 import { highLane, IN_FLIGHT, lowLane } from "./lanes.ts";
 import { KIND, type Outcome } from "./locals.ts";
 import type { Model } from "./model.ts";
-import type { Body, Space } from "./space.ts";
+import type { PackedState, Space } from "./space.ts";
 
 /** The kind of a step. */
-type Manner = "node" | "deliver" | "duplicate" | "drop" | "tick";
+type StepKind = "node" | "deliver" | "duplicate" | "drop" | "tick";
 
 /** Called for every step. Returns true to stop. */
 type Visit = () => boolean;
@@ -36,8 +36,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   high = 0;
   /** Number of messages in flight after the step. */
   inFlight = 0;
-  private from: Body = { data: new Int32Array(0), at: 0, length: 0, low: 0, high: 0 };
-  private manner: Manner = "node";
+  private from: PackedState = { data: new Int32Array(0), at: 0, length: 0, low: 0, high: 0 };
+  private stepKind: StepKind = "node";
   private kind = 0;
   private argument = 0;
   private node = 0;
@@ -67,7 +67,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Visits every step from a state. Returns whether any of them changes the state. */
-  expand(body: Body, visit: Visit): boolean {
+  expand(body: PackedState, visit: Visit): boolean {
     this.leave(body);
     const { nodes, ticks, maxTicks } = this.space.layout;
     for (let node = 0; node < nodes && !this.stopped; node++) this.expandNode(node, visit);
@@ -80,7 +80,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     return this.moved;
   }
 
-  private leave(body: Body): void {
+  private leave(body: PackedState): void {
     this.from = body;
     this.moved = false;
     this.stopped = false;
@@ -201,8 +201,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Starts describing a new step in this object's fields. Returns whether the search continues. */
-  private begin(manner: Manner, node: number, kind: number, argument: number): boolean {
-    this.manner = manner;
+  private begin(stepKind: StepKind, node: number, kind: number, argument: number): boolean {
+    this.stepKind = stepKind;
     this.node = node;
     this.kind = kind;
     this.argument = argument;
@@ -377,11 +377,11 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   describe(): Action<V> {
     const { choices } = this.outcome;
     const chosen = choices.length === 0 ? {} : { choices };
-    if (this.manner === "tick") return { type: "tick" };
+    if (this.stepKind === "tick") return { type: "tick" };
     if (this.packet >= 0) {
       const { envelope } = this.space.locals.packets.at(this.packet);
       // The cast is safe because a step that involves a message has one of these three kinds.
-      const type = this.manner as "deliver" | "duplicate" | "drop";
+      const type = this.stepKind as "deliver" | "duplicate" | "drop";
       return { type, ...envelope, ...chosen };
     }
     const node = this.model.nodes[this.node]!;

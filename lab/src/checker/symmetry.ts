@@ -16,7 +16,7 @@ import { Interner, isSame } from "./interning.ts";
 import { lowLane } from "./lanes.ts";
 import type { Model } from "./model.ts";
 import { renamed, type Renaming } from "./renaming.ts";
-import type { Body, Space } from "./space.ts";
+import type { PackedState, Space } from "./space.ts";
 
 /** `to[i]` is the new index of node `i`. Only symmetric nodes change their index. */
 type Permutation = readonly number[];
@@ -34,7 +34,7 @@ interface Images {
 }
 
 /** Maximum number of symmetric nodes for which all permutations are computed. */
-const FEW = 4;
+const MAX_ENUMERATED = 4;
 
 /**
  * To compare nodes regardless of their names, the names in their states are replaced. A node's own name becomes `SELF`,
@@ -50,14 +50,14 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private readonly alike: readonly number[];
   private readonly fields: ReadonlySet<string>;
   private readonly images = new Map<string, Images>();
-  private readonly looks: Interner<unknown> = new Interner();
+  private readonly signatures: Interner<unknown> = new Interner();
   /**
-   * Caches the results of `faceless`, which anonymises node names, as ids. It is indexed by the id of a node state,
-   * then by the node that is called `SELF`. `packetLooks` does the same for messages.
+   * Caches the results of `anonymised`, which anonymises node names, as ids. It is indexed by the id of a node state,
+   * then by the node that is called `SELF`. `packetSignatures` does the same for messages.
    */
-  private readonly localLooks: number[][] = [];
-  private readonly packetLooks: number[][] = [];
-  /** All permutations of the symmetric nodes, or `undefined` if there are more than `FEW` of them. */
+  private readonly localSignatures: number[][] = [];
+  private readonly packetSignatures: number[][] = [];
+  /** All permutations of the symmetric nodes, or `undefined` if there are more than `MAX_ENUMERATED` of them. */
   private readonly all: readonly Images[] | undefined;
   /**
    * Size of the symmetry class of the state that was last passed to `reduce`. It is only computed for models with few
@@ -78,7 +78,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
       if (!isAlike)
         throw new RangeError(`${this.ids[node]} must have the same requests as the nodes that it is symmetric to`);
     }
-    if (this.alike.length > FEW) return;
+    if (this.alike.length > MAX_ENUMERATED) return;
     const orders = arrangementsOf(this.alike.map((node) => [node]));
     this.all = orders.map((order) => this.imagesOf(this.permutationOf(order)));
   }
@@ -86,7 +86,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   /**
    * Replaces a state in place by the canonical representative of its symmetry class. The fingerprint is not updated.
    */
-  reduce(body: Body): void {
+  reduce(body: PackedState): void {
     const all = this.all ?? this.orders(body).map((order) => this.imagesOf(order));
     let fixing = 0;
     for (let i = 0; i < all.length; i++) {
@@ -101,7 +101,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     if (this.all !== undefined) this.orbit = all.length / fixing;
   }
 
-  private isCandidate(body: Body): boolean {
+  private isCandidate(body: PackedState): boolean {
     for (let i = 0; i < body.length; i++) {
       if (body.data[body.at + i] !== this.candidate[i]) return false;
     }
@@ -112,10 +112,10 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
    * Returns the permutations that sort the nodes by their hashes. If several would produce the same state, only one is
    * returned.
    */
-  private orders(body: Body): readonly Permutation[] {
+  private orders(body: PackedState): readonly Permutation[] {
     const groups = new Map<number, number[]>();
     for (const node of this.alike) {
-      const look = this.lookOf(body, node);
+      const look = this.signatureOf(body, node);
       const group = groups.get(look);
       if (group === undefined) groups.set(look, [node]);
       else group.push(node);
@@ -136,7 +136,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Groups the nodes so that swapping two nodes of one group leaves the state unchanged. */
-  private twinsOf(body: Body, nodes: readonly number[]): readonly (readonly number[])[] {
+  private twinsOf(body: PackedState, nodes: readonly number[]): readonly (readonly number[])[] {
     const sets: number[][] = [];
     for (const node of nodes) {
       const home = sets.find(([first]) => this.areTwins(body, first!, node));
@@ -146,7 +146,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     return sets;
   }
 
-  private areTwins(body: Body, a: number, b: number): boolean {
+  private areTwins(body: PackedState, a: number, b: number): boolean {
     const to = this.ids.map((_, i) => (i === a ? b : i === b ? a : i));
     this.apply(body, this.imagesOf(to));
     return this.isCandidate(body);
@@ -156,33 +156,33 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
    * Hashes the cluster's state from one node's point of view, with the names of symmetric nodes removed. A collision
    * only costs time, because nodes with equal hashes are tried in every order.
    */
-  private lookOf({ data, at, length }: Body, node: number): number {
+  private signatureOf({ data, at, length }: PackedState, node: number): number {
     const { layout } = this.space;
-    let sum = lowLane(0, this.localLook(data[at + node]!, node));
+    let sum = lowLane(0, this.localSignature(data[at + node]!, node));
     for (let i = layout.length; i < length; i++) {
-      sum = (sum + lowLane(1, this.packetLook(data[at + i]!, node))) | 0;
+      sum = (sum + lowLane(1, this.packetSignature(data[at + i]!, node))) | 0;
     }
     for (let i = 0; i < layout.nodes; i++) {
-      if (i !== node) sum = (sum + lowLane(2, this.localLook(data[at + i]!, node))) | 0;
+      if (i !== node) sum = (sum + lowLane(2, this.localSignature(data[at + i]!, node))) | 0;
     }
     return sum;
   }
 
-  private localLook(local: number, node: number): number {
-    const looks = (this.localLooks[local] ??= []);
-    return (looks[node] ??= this.looks.intern(this.faceless(this.space.locals.states.at(local), node)));
+  private localSignature(local: number, node: number): number {
+    const signatures = (this.localSignatures[local] ??= []);
+    return (signatures[node] ??= this.signatures.intern(this.anonymised(this.space.locals.states.at(local), node)));
   }
 
-  private packetLook(packet: number, node: number): number {
-    const looks = (this.packetLooks[packet] ??= []);
-    return (looks[node] ??= this.looks.intern(this.faceless(this.space.locals.packets.at(packet), node)));
+  private packetSignature(packet: number, node: number): number {
+    const signatures = (this.packetSignatures[packet] ??= []);
+    return (signatures[node] ??= this.signatures.intern(this.anonymised(this.space.locals.packets.at(packet), node)));
   }
 
   /**
    * Returns an anonymised copy of a value, in which `node` is called `SELF` and all other symmetric nodes are called
    * `OTHER`.
    */
-  private faceless(value: object, node: number): unknown {
+  private anonymised(value: object, node: number): unknown {
     const names = new Map(this.alike.map((i) => [this.ids[i]!, i === node ? SELF : OTHER] as const));
     const indices = this.ids.map((_, i) => (i === node ? -1 : this.alike.includes(i) ? -2 : i));
     return { look: renamedLocal(value, { names, fields: this.fields, merge: true }, indices) };
@@ -201,7 +201,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /** Writes the permuted state to `candidate`. */
-  private apply({ data, at, length }: Body, images: Images): void {
+  private apply({ data, at, length }: PackedState, images: Images): void {
     const { layout } = this.space;
     const { candidate } = this;
     candidate.length = length;

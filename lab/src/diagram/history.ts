@@ -3,7 +3,7 @@
 import { invariant } from "@quorate/kernel";
 
 /** An event of a process. */
-export interface Mark {
+export interface DiagramEvent {
   readonly process: string;
   /** The event's index among all events of the diagram, starting at 0. */
   readonly at: number;
@@ -15,18 +15,18 @@ export interface Mark {
 
 /** A message from one event to another, or a lost one. */
 export interface Arrow {
-  readonly from: Mark;
-  readonly to: Mark | { readonly lostTo: string };
+  readonly from: DiagramEvent;
+  readonly to: DiagramEvent | { readonly lostTo: string };
 }
 
 /** The event that sent a message. Pass it to {@link Recorder.receive} to draw the arrow. */
-export type Sent = Mark;
+export type Sent = DiagramEvent;
 
 /** Records the events of a run. */
 export class Recorder {
   /** The processes' names, in the order in which they are drawn from top to bottom. */
   readonly processes: readonly string[];
-  readonly marks: Mark[] = [];
+  readonly events: DiagramEvent[] = [];
   readonly arrows: Arrow[] = [];
 
   constructor(processes: readonly string[]) {
@@ -36,16 +36,16 @@ export class Recorder {
   /** Adds an event of a process. A message can be sent from it. */
   event(process: string, title: string, state: string): Sent {
     invariant(this.processes.includes(process), `${process} must be one of the processes`);
-    const mark = { process, at: this.marks.length, title, state };
-    this.marks.push(mark);
-    return mark;
+    const event = { process, at: this.events.length, title, state };
+    this.events.push(event);
+    return event;
   }
 
   /** Adds the receipt of a message as a new event. */
   receive(sent: Sent, process: string, title: string, state: string): Sent {
-    const mark = this.event(process, title, state);
-    this.arrows.push({ from: sent, to: mark });
-    return mark;
+    const event = this.event(process, title, state);
+    this.arrows.push({ from: sent, to: event });
+    return event;
   }
 
   /** Marks a message as lost. */

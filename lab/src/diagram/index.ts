@@ -1,3 +1,3 @@
-export { type Arrow, type Mark, Recorder, type Sent } from "./history.ts";
+export { type Arrow, type DiagramEvent, Recorder, type Sent } from "./history.ts";
 export { spaceTime } from "./space-time.ts";
 export { traceDiagram } from "./trace-diagram.ts";

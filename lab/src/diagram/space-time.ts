@@ -7,7 +7,7 @@
  * deterministic, so tests compare the diagrams in the repository with the current behaviour.
  */
 
-import { type Arrow, type Mark, type Recorder } from "./history.ts";
+import { type Arrow, type DiagramEvent, type Recorder } from "./history.ts";
 
 /** Width of a character in relation to the height of the font. */
 const CHARACTER = 0.61;
@@ -35,13 +35,13 @@ const STYLE = `
  *
  * @param title - What the diagram shows, for screen readers.
  */
-export function spaceTime(title: string, { processes, marks, arrows }: Recorder): string {
+export function spaceTime(title: string, { processes, events, arrows }: Recorder): string {
   const left = MARGIN + GAP + Math.max(...processes.map(widthOf));
-  const columns = place(left, marks);
+  const columns = place(left, events);
   const width = Math.ceil((columns.at(-1)?.end ?? left) + MARGIN);
   const height = TOP + (processes.length - 1) * ROW + 46;
   const y = (process: string): number => TOP + processes.indexOf(process) * ROW;
-  const x = (mark: Mark): number => columns[mark.at]!.middle;
+  const x = (event: DiagramEvent): number => columns[event.at]!.middle;
   const parts = [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">`,
     `<title>${escaped(title)}</title>`,
@@ -53,7 +53,7 @@ export function spaceTime(title: string, { processes, marks, arrows }: Recorder)
     ),
     ...arrows.map((arrow) => drawArrow(arrow, x, y)),
     ...processes.map((name) => `<text class="name" x="${MARGIN}" y="${y(name) + 4}">${escaped(name)}</text>`),
-    ...marks.map((mark) => drawMark(mark, x(mark), y(mark.process))),
+    ...events.map((event) => drawEvent(event, x(event), y(event.process))),
     "</svg>",
     "",
   ];
@@ -66,10 +66,10 @@ interface Column {
 }
 
 /** Lays out one column for each event, from left to right. Each column is as wide as its event's texts. */
-function place(left: number, marks: readonly Mark[]): readonly Column[] {
+function place(left: number, events: readonly DiagramEvent[]): readonly Column[] {
   const columns: Column[] = [];
   let end = left;
-  for (const { title, state } of marks) {
+  for (const { title, state } of events) {
     const width = Math.max(widthOf(title), widthOf(state), 2 * DOT);
     const middle = round(end + GAP / 2 + width / 2);
     end = middle + width / 2 + GAP / 2;
@@ -78,7 +78,7 @@ function place(left: number, marks: readonly Mark[]): readonly Column[] {
   return columns;
 }
 
-function drawMark({ title, state }: Mark, x: number, y: number): string {
+function drawEvent({ title, state }: DiagramEvent, x: number, y: number): string {
   return [
     `<circle class="dot" cx="${x}" cy="${y}" r="${DOT}"/>`,
     `<text x="${x}" y="${y - 13}" text-anchor="middle">${escaped(title)}</text>`,
@@ -87,7 +87,7 @@ function drawMark({ title, state }: Mark, x: number, y: number): string {
 }
 
 /** Draws a message's arrow. It ends at the dot of the receiving event, or at a cross if the message is lost. */
-function drawArrow({ from, to }: Arrow, x: (mark: Mark) => number, y: (process: string) => number): string {
+function drawArrow({ from, to }: Arrow, x: (event: DiagramEvent) => number, y: (process: string) => number): string {
   const [x1, y1] = [x(from), y(from.process)];
   if ("lostTo" in to) {
     const [x2, y2] = [x1 + 34, round(y1 + (y(to.lostTo) - y1) * 0.55)];

@@ -24,11 +24,11 @@ export function traceDiagram(events: readonly TraceEvent[], nodes: readonly Node
     if (node === undefined) continue;
     const sender = kind === "message" ? steps.get(cause ?? 0) : undefined;
     const time = `${atMs} ms`;
-    const mark =
+    const drawn =
       sender === undefined
         ? diagram.event(node, titleOf(event), time)
         : diagram.receive(sender, node, titleOf(event), time);
-    steps.set(step, mark);
+    steps.set(step, drawn);
   }
   const last = events.at(-1);
   return spaceTime(`The steps that led to ${last?.atMs ?? 0} ms`, diagram);

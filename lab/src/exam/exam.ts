@@ -4,7 +4,7 @@
  * bugs.
  */
 
-import { runOfSeed } from "../run/fleet.ts";
+import { runOfSeed } from "../run/seeds.ts";
 import { type Finding, play } from "../run/play.ts";
 import type { Run } from "../run/run.ts";
 import { shrink, type Shrunk } from "../run/shrink.ts";
@@ -25,7 +25,7 @@ const MORE_RUNS = 40;
 export const EXAM_BUDGET = 5_000_000;
 
 /** The result for one planted bug. */
-export interface Graded {
+export interface ExamResult {
   readonly bug: Bug;
   /** Number of events until the bug was found, or until the budget was spent. */
   readonly events: number;
@@ -42,7 +42,7 @@ export interface Found {
 }
 
 /** Searches for one planted bug. It simulates the bug's scenarios in turn, with increasing seeds. */
-export function examine(subject: Subject, bug: Bug, options: ExamOptions = {}): Graded {
+export function examine(subject: Subject, bug: Bug, options: ExamOptions = {}): ExamResult {
   const { budget = EXAM_BUDGET, shrinkBudget = 0, firstSeed = 1 } = options;
   let events = 0;
   for (let runs = 0; events < budget; runs++) {

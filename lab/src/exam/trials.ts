@@ -3,7 +3,7 @@
  * `undefined`.
  */
 
-import { runOfSeed, Tally } from "../run/fleet.ts";
+import { runOfSeed, Tally } from "../run/seeds.ts";
 import { play } from "../run/play.ts";
 import { encodeRun } from "../run/run.ts";
 import type { Bug, Settings, Subject } from "../subject.ts";

@@ -7,7 +7,7 @@ import { Fleet, type FleetVocabulary } from "./fleet.ts";
 
 const NODES = ["a", "b", "c"];
 
-test("a fleet of maxima keeps acknowledged versions of each kind", () => {
+test("a process that embeds two Maximum processes keeps the acknowledged versions of both", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const simulation = new Simulation<FleetVocabulary, Fleet>({
       seed,

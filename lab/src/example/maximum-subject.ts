@@ -10,7 +10,7 @@ import { Maximum, type MaximumVocabulary, type Request } from "./maximum.ts";
 
 // region: bug
 /** A planted bug: answers before the value is on the disk. */
-class Hasty extends Maximum {
+class RepliesBeforeDurable extends Maximum {
   protected override answer(ctx: Context<MaximumVocabulary>, id: RequestId): void {
     ctx.replyEagerly(id, this.value);
   }
@@ -85,7 +85,7 @@ export const maximum: Subject<MaximumVocabulary, Maximum> = {
   },
   open(settings: Settings, bug: string | undefined): Cluster<MaximumVocabulary, Maximum> {
     const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
-    const Process = bug === undefined ? Maximum : Hasty;
+    const Process = bug === undefined ? Maximum : RepliesBeforeDurable;
     return {
       nodes,
       tolerates: { lost: 0, driftPermille: 100, clockSteps: true, wipe: false },

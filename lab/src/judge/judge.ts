@@ -68,7 +68,7 @@ const BUDGET = 30_000_000;
  * The keys are searched in rounds. Each key gets this many units of work in the first round, and twice as many in each
  * round after that.
  */
-const TURN = 20_000;
+const FIRST_ROUND_WORK = 20_000;
 
 /**
  * Checks a history of a key-value store, given as text or as parsed values.
@@ -145,7 +145,7 @@ function judgeParts<State, Op>(
     search: undefined as LinearizationSearch<State, Op> | undefined,
   }));
   let left = budget;
-  for (let turn = TURN; open.length > 0 && left > 0; turn *= 2) {
+  for (let turn = FIRST_ROUND_WORK; open.length > 0 && left > 0; turn *= 2) {
     const still: typeof open = [];
     for (const entry of open) {
       const { key, part } = entry;

@@ -44,7 +44,7 @@ interface Link {
 }
 
 /** A read or a write of a version. */
-interface Touch {
+interface Access {
   readonly index: number;
   readonly version: string;
   readonly wrote: boolean;
@@ -64,24 +64,24 @@ const ABSENT = nameOf(null);
 export function judgeSessions(history: string | readonly Operation[], options: ReadOptions = {}): SessionVerdict {
   const { limits } = withDefaults({ limits: LIMITS }, options);
   const operations = readHistory(history, limits);
-  const keys = new Map<string, Map<string, Touch[]>>();
+  const keys = new Map<string, Map<string, Access[]>>();
   const written = new Set<string>();
   const inTurn = [...operations.entries()].toSorted(([, a], [, b]) => a.call - b.call);
   for (const [index, operation] of inTurn) {
     const { key } = operation;
     if (operation.status === "fail") continue;
     if (operation.type === "append" || operation.type === "del") return { verdict: "unknown", key };
-    const touches = touchesOf(operation, index);
-    for (const { version, wrote } of touches) {
+    const accesses = accessesOf(operation, index);
+    for (const { version, wrote } of accesses) {
       if (!wrote) continue;
       const name = JSON.stringify([key, version]);
       if (written.has(name) || version === ABSENT) return { verdict: "unknown", key };
       written.add(name);
     }
-    const sessions = keys.get(key) ?? new Map<string, Touch[]>();
+    const sessions = keys.get(key) ?? new Map<string, Access[]>();
     keys.set(key, sessions);
     const client = JSON.stringify(operation.client ?? null);
-    sessions.set(client, [...(sessions.get(client) ?? []), ...touches]);
+    sessions.set(client, [...(sessions.get(client) ?? []), ...accesses]);
   }
   const findings = [...keys].flatMap(([key, sessions]) => findingOf(key, sessions) ?? []);
   if (findings.length === 0) return { verdict: "guaranteed" };
@@ -94,7 +94,7 @@ export function judgeSessions(history: string | readonly Operation[], options: R
   return { verdict: "illegal", findings, explanation: lines.join("\n") };
 }
 
-function touchesOf(operation: Operation, index: number): readonly Touch[] {
+function accessesOf(operation: Operation, index: number): readonly Access[] {
   const answered = operation.status !== "info" && (operation.ret ?? undefined) !== undefined;
   switch (operation.type) {
     case "get":
@@ -117,24 +117,24 @@ function nameOf(value: Value): string {
   return contentOf(value).text ?? "";
 }
 
-function findingOf(key: string, sessions: ReadonlyMap<string, readonly Touch[]>): SessionFinding | undefined {
+function findingOf(key: string, sessions: ReadonlyMap<string, readonly Access[]>): SessionFinding | undefined {
   const links = new Map<string, Link[]>();
   const add = (link: Link): void => {
     if (link.from === link.to) return;
     links.set(link.from, [...(links.get(link.from) ?? []), link]);
   };
-  for (const touches of sessions.values()) {
-    for (const { version, wrote, index } of touches) {
+  for (const accesses of sessions.values()) {
+    for (const { version, wrote, index } of accesses) {
       // A read that finds no value has seen a version that is older than every write.
       if (wrote) {
         add({ from: ABSENT, to: version, guarantee: undefined, operations: [index, index] });
       }
     }
-    for (let i = 1; i < touches.length; i++) {
+    for (let i = 1; i < accesses.length; i++) {
       // Order each operation only after the same client's previous read and previous write. The order of all other
       // pairs follows by transitivity.
-      const after = touches[i]!;
-      const earlier = touches.slice(0, i);
+      const after = accesses[i]!;
+      const earlier = accesses.slice(0, i);
       for (const before of [earlier.findLast((t) => t.wrote), earlier.findLast((t) => !t.wrote)]) {
         if (before === undefined) continue;
         add({
@@ -155,7 +155,7 @@ function findingOf(key: string, sessions: ReadonlyMap<string, readonly Touch[]>)
   };
 }
 
-function guaranteeOf(before: Touch, after: Touch): Guarantee {
+function guaranteeOf(before: Access, after: Access): Guarantee {
   if (before.wrote) return after.wrote ? "monotonic-writes" : "read-your-writes";
   return after.wrote ? "writes-follow-reads" : "monotonic-reads";
 }

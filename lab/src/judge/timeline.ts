@@ -187,8 +187,8 @@ function intern(names: Map<string, number>, name: string): number {
  * operation has returned.
  */
 function place<Op>(moments: readonly Moment<Op>[]): { writerWords: number; words: number } {
-  const writers = new Places();
-  const readers = new Places();
+  const writers = new IntegerPool();
+  const readers = new IntegerPool();
   const slots = new Map<Item<Op>, number>();
   for (const [at, { type, item }] of moments.entries()) {
     const places = item.effect.readOnly ? readers : writers;
@@ -211,7 +211,7 @@ function place<Op>(moments: readonly Moment<Op>[]): { writerWords: number; words
 }
 
 /** Allocates small integers. */
-class Places {
+class IntegerPool {
   /** Maximum number of integers in use at the same time. */
   count = 0;
   private readonly free: number[] = [];

@@ -12,7 +12,7 @@ import { type NodeId, Random } from "@quorate/kernel";
  */
 const KNOWN = 10_000;
 
-export class Atlas {
+export class FaultAtlas {
   private readonly nodes: readonly NodeId[];
   private readonly lost: number;
   private readonly salt: number;

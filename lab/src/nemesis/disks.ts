@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import { type Nemesis, pick, type NemesisView, target } from "./nemesis.ts";
 
 /** Stalls a disk for some time, preferably the leader's. */
-export class Stalls implements Nemesis {
+export class DiskStalls implements Nemesis {
   private victim: NodeId | undefined;
 
   act(cluster: NemesisView): number {
@@ -124,7 +124,7 @@ export class LastCopies implements Nemesis {
  * lack those entries too. The rollback happens only once all other nodes have seen a later state of the disk, so that
  * they can detect it.
  */
-export class SetBacks implements Nemesis {
+export class DiskRollbacks implements Nemesis {
   private phase: "begin" | "copied" | "ahead" | "back" | "over" = "begin";
   private victim: NodeId = "";
   private behind: readonly NodeId[] = [];

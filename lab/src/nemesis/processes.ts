@@ -230,7 +230,7 @@ export class Damage implements Nemesis {
 }
 
 /** Lets clocks jump forward, if the protocol tolerates that. */
-export class Jumps implements Nemesis {
+export class ClockJumps implements Nemesis {
   act(cluster: NemesisView): number {
     const { random } = cluster;
     cluster.act({ type: "jump", node: target(cluster), ms: 1 + random.below(2_000) });
@@ -239,7 +239,7 @@ export class Jumps implements Nemesis {
 }
 
 /** Makes one node Byzantine after a random time, whatever its role. */
-export class Subversion implements Nemesis {
+export class ByzantineMember implements Nemesis {
   private begun = false;
 
   act(cluster: NemesisView): number {

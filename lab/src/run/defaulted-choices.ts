@@ -1,7 +1,7 @@
 /** A source of choices that is random except for some kinds of decisions, which get their default results. */
 
 import { type Choices, LOST } from "../simulator/choices.ts";
-import type { Concern } from "./intervention.ts";
+import type { DecisionKind } from "./intervention.ts";
 import { DefaultChoices } from "./listed-choices.ts";
 
 /**
@@ -12,9 +12,9 @@ import { DefaultChoices } from "./listed-choices.ts";
 export class DefaultedChoices implements Choices {
   private readonly seeded: Choices;
   private readonly defaults: Choices;
-  private readonly defaulted: ReadonlySet<Concern>;
+  private readonly defaulted: ReadonlySet<DecisionKind>;
 
-  constructor(size: number, seeded: Choices, defaulted: ReadonlySet<Concern>) {
+  constructor(size: number, seeded: Choices, defaulted: ReadonlySet<DecisionKind>) {
     this.seeded = seeded;
     this.defaults = new DefaultChoices(size);
     this.defaulted = defaulted;
@@ -72,7 +72,7 @@ export class DefaultedChoices implements Choices {
     this.seeded.calm();
   }
 
-  private pick<T>(concern: Concern, seeded: T, defaults: T): T {
+  private pick<T>(concern: DecisionKind, seeded: T, defaults: T): T {
     return this.defaulted.has(concern) ? defaults : seeded;
   }
 }

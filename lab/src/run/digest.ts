@@ -39,8 +39,8 @@ export class RunDigest implements Spectator {
   }
 
   private add(what: unknown): void {
-    const mark = fingerprint(what);
-    this.low = Math.imul(this.low ^ (mark | 0), 0x01000193);
-    this.high = Math.imul(this.high ^ Math.floor(mark / 0x1_0000_0000), 0x85ebca6b) + this.low;
+    const hash = fingerprint(what);
+    this.low = Math.imul(this.low ^ (hash | 0), 0x01000193);
+    this.high = Math.imul(this.high ^ Math.floor(hash / 0x1_0000_0000), 0x85ebca6b) + this.low;
   }
 }

@@ -53,13 +53,13 @@ export interface Timed {
 export type Intervention = Choice | Timed;
 
 /** The kinds of random decisions in a run. The loss of a message is separate from its delay. */
-export type Concern = ChoiceKind | "loss";
+export type DecisionKind = ChoiceKind | "loss";
 
-export function concernOf({ kind, value }: Pick<Choice, "kind" | "value">): Concern {
+export function decisionKindOf({ kind, value }: Pick<Choice, "kind" | "value">): DecisionKind {
   return kind === "message" && value < 0 ? "loss" : kind;
 }
 
-function fateKey(kind: ChoiceKind, on: string, nth: number): string {
+function choiceKey(kind: ChoiceKind, on: string, nth: number): string {
   return `${kind}.${on}.${nth}`;
 }
 
@@ -79,7 +79,7 @@ export class Counts {
 export function token(intervention: Intervention): string {
   if (intervention.type === "choice") {
     const { kind, on, nth, value } = intervention;
-    return `${fateKey(kind, on, nth)}.${value < 0 ? "lost" : value}`;
+    return `${choiceKey(kind, on, nth)}.${value < 0 ? "lost" : value}`;
   }
   const { at, action } = intervention;
   return [at, action.type, ...wordsOf(action)].join(".");

@@ -81,7 +81,7 @@ export interface Answers {
 export type About = number | string;
 
 /** A map whose key is the kind of a choice together with the node, link or timer that it is about. */
-export class ByQuestion<T> {
+export class ByChoicePoint<T> {
   private readonly kinds: Map<ChoiceKind, Map<About, T>> = new Map();
   private readonly numbers: ReadonlyMap<NodeId, number>;
 
@@ -119,7 +119,7 @@ export class ByQuestion<T> {
  * One recurring choice of the simulator, such as the delay of each message on one link. This holds the recorded results
  * for that choice, and counts how often it has been made.
  */
-class Question {
+class ChoicePoint {
   readonly values: Map<number, number> = new Map();
   private asked = 0;
 
@@ -133,17 +133,17 @@ class Question {
  * the nth message on that link. If nothing was recorded for a link, its messages are not even counted.
  */
 export class CountedAnswers implements Answers {
-  private readonly questions: ByQuestion<Question>;
+  private readonly points: ByChoicePoint<ChoicePoint>;
 
   constructor(nodes: readonly NodeId[], choices: readonly Choice[]) {
-    this.questions = new ByQuestion(nodes);
+    this.points = new ByChoicePoint(nodes);
     for (const { kind, on, nth, value } of choices) {
-      this.questions.for(kind, on, () => new Question()).values.set(nth, value);
+      this.points.for(kind, on, () => new ChoicePoint()).values.set(nth, value);
     }
   }
 
   next(kind: ChoiceKind, about: About): number | undefined {
-    return this.questions.get(kind, about)?.next();
+    return this.points.get(kind, about)?.next();
   }
 }
 

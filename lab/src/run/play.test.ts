@@ -49,7 +49,7 @@ for (const { name } of SCENARIOS.filter(({ isManual }) => isManual !== true)) {
   });
 }
 
-test("a run of the scenario manual has only the listed operations, and ends when it says", () => {
+test("a run of the `manual` scenario has only the listed operations, and ends at the given time", () => {
   const line = "maximum@1,nodes=3,seed=5,scenario=manual";
   const quiet = play(subject, decodeRun(line, subject));
   assert.deepEqual([quiet.asked, quiet.finding], [0, undefined]);
@@ -58,7 +58,7 @@ test("a run of the scenario manual has only the listed operations, and ends when
   assert.deepEqual([asked, served, atMs], [2, 2, 400]);
 });
 
-test("a run that is advanced by parts, and gets its actions on the way, is the same run", () => {
+test("a run is the same if it is advanced bit by bit and its actions are added meanwhile", () => {
   const line = "maximum@1,nodes=3,seed=5,scenario=swarm,until=900";
   const run = decodeRun(`${line},do=101.ask.n1.900~402.crash.n2`, subject);
   const spectator = new RunDigest();
@@ -142,7 +142,7 @@ test("a run with an unknown scenario or node is rejected", () => {
   assert.throws(() => play(subject, { ...runOf(1, "calm"), interventions }), /no node n9/);
 });
 
-test("interventions of a user are added to those of the seed", () => {
+test("a run's listed interventions are added to its seed's random faults", () => {
   const action = { type: "crash", node: "n1" } as const;
   const run = { ...runOf(1, "calm"), interventions: [{ type: "action", at: 500, action }] as const };
   assert.notEqual(digest(run), digest(runOf(1, "calm")));
@@ -193,7 +193,7 @@ test("operations after the faults have numbers that no client has used", () => {
   for (const op of asked) assert.ok(op > 2_000_000, `operation ${op}`);
 });
 
-test("the size of a record is limited, and the error proposes an end of the run", () => {
+test("a recording's size is limited, and the error suggests an earlier end for the run", () => {
   const run = runOf(1, "calm");
   assert.throws(
     () => play(subject, run, { record: true, recordedMost: 50 }),

@@ -19,7 +19,7 @@ import {
   type Vocabulary,
 } from "@quorate/kernel";
 
-import { Atlas } from "../nemesis/atlas.ts";
+import { FaultAtlas } from "../nemesis/atlas.ts";
 import type { Nemesis, NemesisView } from "../nemesis/nemesis.ts";
 import { SeededChoices, type Choices } from "../simulator/choices.ts";
 import type { Observer } from "../simulator/observer.ts";
@@ -29,7 +29,7 @@ import type { Cluster, Settled, Subject, Workload } from "../subject.ts";
 import { type Action, endFaults, type Outside, perform } from "./action.ts";
 import { DecisionLog, decisionsOf, type Entry } from "./decision-log.ts";
 import { Clients, randomOf } from "./clients.ts";
-import type { Concern, Intervention, Timed } from "./intervention.ts";
+import type { DecisionKind, Intervention, Timed } from "./intervention.ts";
 import { CountedAnswers, ListedChoices, RecordingChoices } from "./listed-choices.ts";
 import { both, hooksOf } from "./observers.ts";
 import { DefaultedChoices } from "./defaulted-choices.ts";
@@ -104,7 +104,7 @@ export interface PlayOptions {
    * The kinds of choices, such as message delays, that get their default result instead of a random one. The scenario
    * stays the same, but the run has fewer events.
    */
-  readonly defaulted?: ReadonlySet<Concern>;
+  readonly defaulted?: ReadonlySet<DecisionKind>;
 }
 
 /** Default maximum number of recorded decisions and operations. Each takes a few hundred bytes. */
@@ -214,7 +214,7 @@ export class Play {
       if (thinkMs !== undefined) this.clients = new Clients(thinkMs);
       const clients = this.clients === undefined ? [] : [this.clients];
       const { nodes, tolerates } = this.cluster;
-      const atlas = new Atlas(nodes, tolerates.lost, new Random(run.seed).fork(22));
+      const atlas = new FaultAtlas(nodes, tolerates.lost, new Random(run.seed).fork(22));
       for (const [i, nemesis] of [...clients, ...this.plan.nemeses].entries()) {
         const own = new Random(run.seed).fork(30 + i);
         const act = (action: Action): void => this.act(action);

@@ -8,22 +8,22 @@
 import type { NodeId } from "@quorate/kernel";
 
 import { type Answer, decisionsOf, type Entry, isDecision, leaveOut } from "./decision-log.ts";
-import { concernOf } from "./intervention.ts";
+import { decisionKindOf } from "./intervention.ts";
 import { BUDGET } from "./plan.ts";
 import type { Finding, Outcome } from "./play.ts";
 import type { StepBudget } from "./step-budget.ts";
 import { LISTED, type Run } from "./run.ts";
-import { lanesOf, type Past } from "./timed-answers.ts";
+import { answersOf, type Past } from "./timed-answers.ts";
 
 /** A recorded failing run. */
-export interface Written {
+export interface RecordedRun {
   /** The run as a list of its decisions. */
   readonly run: Run;
   readonly finding: Finding;
   readonly entries: readonly Entry[];
 }
 
-export function writtenDown(run: Run, { decisions, entries }: Outcome, finding: Finding): Written {
+export function recordedRun(run: Run, { decisions, entries }: Outcome, finding: Finding): RecordedRun {
   const list = { ...run, scenario: LISTED, interventions: decisions, until: finding.atMs };
   return { run: list, finding, entries };
 }
@@ -60,21 +60,21 @@ export class Reduction {
   private readonly stepBudget: StepBudget;
   private readonly nodes: readonly NodeId[];
   private readonly maxSteps: number;
-  private best: Written;
-  private lanes: Past["lanes"];
+  private best: RecordedRun;
+  private recorded: Past["recorded"];
   private alignment: Alignment = "counted";
 
   /** @param stepBudget - The budget for replays. */
-  constructor(stepBudget: StepBudget, nodes: readonly NodeId[], found: Written) {
+  constructor(stepBudget: StepBudget, nodes: readonly NodeId[], found: RecordedRun) {
     this.stepBudget = stepBudget;
     this.nodes = nodes;
     this.maxSteps = Math.min(found.finding.step * SLACK, BUDGET);
     this.best = found;
-    this.lanes = lanesOf(nodes, found.entries);
+    this.recorded = answersOf(nodes, found.entries);
   }
 
   /** Returns the smallest run found with the same violation. */
-  reduce(): Written {
+  reduce(): RecordedRun {
     let unchangedRounds = 0;
     for (let round = 0; unchangedRounds < ALIGNMENTS.length && !this.stepBudget.isSpent; round++) {
       const before = this.best;
@@ -201,33 +201,33 @@ export class Reduction {
   }
 
   /** Simulates a candidate run. Returns its recording if it violates the same invariant, and `undefined` otherwise. */
-  private played(entries: readonly Entry[], until: number, gone: ReadonlySet<Entry> = NOTHING): Written | undefined {
+  private played(entries: readonly Entry[], until: number, gone: ReadonlySet<Entry> = NOTHING): RecordedRun | undefined {
     if (this.stepBudget.isSpent) return undefined;
     const { alignment } = this;
     const list = decisionsOf(entries, gone);
     const counted = alignment === "counted";
     const interventions = counted ? list : list.filter(({ type }) => type === "action");
     const run = { ...this.best.run, interventions, until };
-    const lanes = entries === this.best.entries ? this.lanes : lanesOf(this.nodes, entries);
-    const past = counted ? {} : { past: { lanes, gone, leewayMs: alignment } };
+    const recorded = entries === this.best.entries ? this.recorded : answersOf(this.nodes, entries);
+    const past = counted ? {} : { past: { recorded, gone, leewayMs: alignment } };
     const options = { ...past, budget: this.maxSteps };
     const { invariant } = this.best.finding;
     if (this.stepBudget.play(run, options).finding?.invariant !== invariant) return undefined;
     // The attempt has failed as wanted, so simulate it again and record it. The first simulation was not recorded,
     // because recording takes longer than simulating.
     const outcome = this.stepBudget.play(run, { ...options, record: true });
-    return outcome.finding && writtenDown(run, outcome, outcome.finding);
+    return outcome.finding && recordedRun(run, outcome, outcome.finding);
   }
 
-  private keepIfSmaller(played: Written | undefined): boolean {
+  private keepIfSmaller(played: RecordedRun | undefined): boolean {
     if (played === undefined || played.run.interventions.length >= this.size) return false;
     this.keep(played);
     return true;
   }
 
-  private keep(played: Written): void {
+  private keep(played: RecordedRun): void {
     this.best = played;
-    this.lanes = lanesOf(this.nodes, played.entries);
+    this.recorded = answersOf(this.nodes, played.entries);
   }
 }
 
@@ -236,7 +236,7 @@ export class Reduction {
  * kind at once.
  */
 function kindOf(entry: Entry): string {
-  return entry.type === "action" ? entry.action.type : concernOf(entry);
+  return entry.type === "action" ? entry.action.type : decisionKindOf(entry);
 }
 
 /**

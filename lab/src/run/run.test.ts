@@ -106,7 +106,7 @@ test("every encoded run is decoded to itself, and needs no escaping in a URL", (
   );
 });
 
-test("the error for an invalid run explains it", () => {
+test("the error for an invalid run says what is wrong", () => {
   const refused = (text: string): string => {
     try {
       subjectOf(text);

@@ -6,7 +6,7 @@
 
 import type { Random } from "@quorate/kernel";
 
-import { FullDisks, LastCopies, LostSectors, SetBacks, Stalls } from "../nemesis/disks.ts";
+import { FullDisks, LastCopies, LostSectors, DiskRollbacks, DiskStalls } from "../nemesis/disks.ts";
 import type { Nemesis } from "../nemesis/nemesis.ts";
 import { Clogs, CutNewLeaders, LeaderAndFollower, PartialPartitions, Partitions } from "../nemesis/network.ts";
 import {
@@ -15,9 +15,9 @@ import {
   CrashUnsynced,
   Damage,
   DisturbElections,
-  Jumps,
+  ClockJumps,
   Pauses,
-  Subversion,
+  ByzantineMember,
   Upgrades,
 } from "../nemesis/processes.ts";
 import { NO_FAULTS, type Conditions } from "../simulator/conditions.ts";
@@ -117,7 +117,7 @@ function swarmNemeses(random: Random, { tolerates, releases }: Cluster): readonl
   maybe(6, () => new Partitions(100 + random.below(2_000)));
   maybe(2, () => new CrashUnsynced());
   maybe(2, () => new Pauses());
-  maybe(2, () => new Stalls());
+  maybe(2, () => new DiskStalls());
   maybe(2, () => new Clogs());
   maybe(1, () => new LeaderAndFollower());
   maybe(1, () => new CutNewLeaders());
@@ -125,7 +125,7 @@ function swarmNemeses(random: Random, { tolerates, releases }: Cluster): readonl
   maybe(1, () => new CrashStalledCandidate());
   maybe(1, () => new FullDisks());
   if (tolerates.lost > 0) maybe(2, () => new Damage());
-  if (tolerates.clockSteps) maybe(2, () => new Jumps());
+  if (tolerates.clockSteps) maybe(2, () => new ClockJumps());
   if (releases > 1) maybe(3, () => new Upgrades());
   return nemeses;
 }
@@ -152,7 +152,7 @@ export const SCENARIOS: readonly Scenario[] = [
   aimed("partial-partitions", "a leader cannot reach one follower, which all others reach", () => [
     new PartialPartitions(),
   ]),
-  aimed("slow-disks", "disks stall, most often the leader's", () => [new Stalls()]),
+  aimed("slow-disks", "disks stall, most often the leader's", () => [new DiskStalls()]),
   {
     ...aimed("lost-sectors", "disks lose sectors, including those with the last copies but one", (random) =>
       random.chance(1, 2)
@@ -165,13 +165,13 @@ export const SCENARIOS: readonly Scenario[] = [
     ...aimed(
       "old-copies",
       "a disk is restored from an older copy, and its node connects to members without the lost entries",
-      () => [new SetBacks()],
+      () => [new DiskRollbacks()],
     ),
     isForLogs: true,
   },
   {
     ...aimed("hostile-member", "a member sends arbitrary messages, and no other may stop", () => [
-      new Subversion(),
+      new ByzantineMember(),
       new Crashes(3_000),
     ]),
     isForLogs: true,

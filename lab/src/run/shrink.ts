@@ -10,10 +10,10 @@ import { invariant } from "@quorate/kernel";
 
 import type { Cluster, Subject } from "../subject.ts";
 import { type Entry, isDecision } from "./decision-log.ts";
-import { type Concern, concernOf } from "./intervention.ts";
+import { type DecisionKind, decisionKindOf } from "./intervention.ts";
 import { type Finding, type Outcome, play, type PlayOptions } from "./play.ts";
 import { StepBudget } from "./step-budget.ts";
-import { Reduction, type Written, writtenDown } from "./reduction.ts";
+import { Reduction, type RecordedRun, recordedRun } from "./reduction.ts";
 import { LISTED, type Run } from "./run.ts";
 
 export interface Shrunk {
@@ -34,27 +34,27 @@ export interface ShrinkOptions {
 }
 
 const BUDGET = 10_000_000;
-/** Shrinking also tries other seeds. It may spend at most 1/`CALMER_SHARE` of its step budget on them. */
-const CALMER_SHARE = 10;
+/** Shrinking also tries other seeds. It may spend at most 1/`OTHER_SEEDS_SHARE` of its step budget on them. */
+const OTHER_SEEDS_SHARE = 10;
 /** A failing run with at most this many decisions is small enough, so shrinking tries no other seeds. */
-const FEW = 10;
+const FEW_DECISIONS = 10;
 /** Maximum number of other seeds to try. */
-const CALMER_SEEDS = 2_000;
+const OTHER_SEEDS = 2_000;
 /**
  * When shrinking tries another seed, it limits the new run's steps. The limit is this many times the steps of the
  * smallest failing run so far.
  */
-const CALMER_STEPS = 2;
+const OTHER_STEPS_FACTOR = 2;
 /**
  * When shrinking tries another seed, the run is allowed at least this many steps, unless the original failing run took
  * fewer.
  */
-const CALMER_LEAST_STEPS = 300;
+const OTHER_MIN_STEPS = 300;
 /**
  * When shrinking tries other seeds, it turns off some kinds of randomness, such as message loss. It only does so for
  * kinds that occurred more than this many times, because a few decisions are easy to remove later.
  */
-const SELDOM = 20;
+const RARE_DECISIONS = 20;
 
 /**
  * Returns a run with as few decisions as possible that violates the same invariant as `run`.
@@ -68,7 +68,7 @@ export function shrink(subject: Subject, run: Run, options: ShrinkOptions = {}):
 export function listed(subject: Subject, run: Run): { readonly run: Run; readonly outcome: Outcome } {
   const outcome = play(subject, run, { record: true });
   invariant(outcome.finding !== undefined, "only a failing run is recorded");
-  return { run: writtenDown(run, outcome, outcome.finding).run, outcome };
+  return { run: recordedRun(run, outcome, outcome.finding).run, outcome };
 }
 
 class Shrinker {
@@ -77,8 +77,8 @@ class Shrinker {
   private readonly budget: number;
   private readonly stepBudget: StepBudget;
   /** The original failing run, recorded as a list of decisions. */
-  private readonly found: Written;
-  private best: Written;
+  private readonly found: RecordedRun;
+  private best: RecordedRun;
   /**
    * Identifies the runs that have already been shrunk, by seed and number of steps, so that none is shrunk twice. Two
    * attempts give the same run if they differ only in a kind of randomness that never occurs.
@@ -91,7 +91,7 @@ class Shrinker {
     this.budget = budget;
     this.stepBudget = new StepBudget(subject, budget);
     const { run: list, outcome } = listed(subject, run);
-    this.found = writtenDown(list, outcome, outcome.finding!);
+    this.found = recordedRun(list, outcome, outcome.finding!);
     this.best = this.found;
     this.replay();
   }
@@ -101,7 +101,7 @@ class Shrinker {
     // A livelock is only reported once the step budget is used up. No other seed could show it sooner, so do not try
     // any.
     const isEndless = this.found.finding.invariant === "livelock";
-    if (this.given.scenario !== LISTED && !isEndless) this.calmer();
+    if (this.given.scenario !== LISTED && !isEndless) this.tryOtherSeeds();
     this.replay();
     const { run, finding } = this.best;
     const { replays, spent } = this.stepBudget;
@@ -119,25 +119,25 @@ class Shrinker {
     invariant(finding?.invariant === broken && finding.step === step, "a recorded run can be replayed");
   }
 
-  private reduce(written: Written): Written {
+  private reduce(written: RecordedRun): RecordedRun {
     return new Reduction(this.stepBudget, this.cluster.nodes, written).reduce();
   }
 
   /** Runs the scenario with other seeds and fewer random decisions, to find a run that can be shrunk further. */
-  private calmer(): void {
-    this.stepBudget.keep(Math.ceil(this.budget / CALMER_SHARE));
+  private tryOtherSeeds(): void {
+    this.stepBudget.keep(Math.ceil(this.budget / OTHER_SEEDS_SHARE));
     const candidates = defaultedSets(this.found.entries);
-    for (let i = 0; i < CALMER_SEEDS; i++) {
+    for (let i = 0; i < OTHER_SEEDS; i++) {
       for (const defaulted of candidates) {
-        if (this.stepBudget.isSpent || this.best.run.interventions.length <= FEW) return;
-        this.tryCalmer({ ...this.given, seed: this.given.seed + i }, defaulted);
+        if (this.stepBudget.isSpent || this.best.run.interventions.length <= FEW_DECISIONS) return;
+        this.trySeed({ ...this.given, seed: this.given.seed + i }, defaulted);
       }
     }
   }
 
-  private tryCalmer(run: Run, defaulted: ReadonlySet<Concern>): void {
+  private trySeed(run: Run, defaulted: ReadonlySet<DecisionKind>): void {
     const { invariant: broken, step } = this.found.finding;
-    const room = Math.max(CALMER_LEAST_STEPS, this.best.finding.step * CALMER_STEPS);
+    const room = Math.max(OTHER_MIN_STEPS, this.best.finding.step * OTHER_STEPS_FACTOR);
     const options: PlayOptions = { defaulted, budget: Math.min(step, room) };
     const first = this.stepBudget.play(run, options).finding;
     const name = `${run.seed} ${first?.step}`;
@@ -145,7 +145,7 @@ class Shrinker {
     this.reduced.add(name);
     const outcome = this.stepBudget.play(run, { ...options, record: true });
     invariant(outcome.finding?.invariant === broken, "a repeated run has the same result");
-    const small = this.reduce(writtenDown(run, outcome, outcome.finding));
+    const small = this.reduce(recordedRun(run, outcome, outcome.finding));
     if (small.run.interventions.length < this.best.run.interventions.length) this.best = small;
   }
 }
@@ -154,15 +154,15 @@ class Shrinker {
  * Returns the sets of random choices to try turning off. Only kinds of choices that occur often in `entries` are
  * candidates. Each set contains all of them, all but one, all but two, or none.
  */
-function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<Concern>[] {
-  const counts = new Map<Concern, number>();
+function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<DecisionKind>[] {
+  const counts = new Map<DecisionKind, number>();
   for (const each of entries) {
     if (each.type === "action" || !isDecision(each)) continue;
-    const concern = concernOf(each);
+    const concern = decisionKindOf(each);
     counts.set(concern, (counts.get(concern) ?? 0) + 1);
   }
-  const often = [...counts].flatMap(([concern, count]) => (count > SELDOM ? [concern] : []));
-  const without = (...kept: readonly Concern[]): ReadonlySet<Concern> =>
+  const often = [...counts].flatMap(([concern, count]) => (count > RARE_DECISIONS ? [concern] : []));
+  const without = (...kept: readonly DecisionKind[]): ReadonlySet<DecisionKind> =>
     new Set(often.filter((concern) => !kept.includes(concern)));
   const sets = [without(), ...often.map((one) => without(one))];
   for (const [i, one] of often.entries()) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Answer, Entry } from "./decision-log.ts";
-import { lanesOf, TimedAnswers } from "./timed-answers.ts";
+import { answersOf, TimedAnswers } from "./timed-answers.ts";
 
 const NODES = ["n1", "n2"];
 /** The number of the link from n1 to n2. */
@@ -20,7 +20,7 @@ function asked(
   gone: readonly Entry[] = [],
 ): readonly (number | undefined)[] {
   const clock = { now: 0 };
-  const past = { lanes: lanesOf(NODES, entries), gone: new Set(gone), leewayMs };
+  const past = { recorded: answersOf(NODES, entries), gone: new Set(gone), leewayMs };
   const answers = new TimedAnswers(past, clock);
   return times.map((now) => {
     clock.now = now;
@@ -34,7 +34,7 @@ test("an additional or missing choice does not affect the results of later ones"
   assert.deepEqual(asked([10, 30], past, 3), [7, 9]);
 });
 
-test("a choice may be made slightly earlier or later than in the record", () => {
+test("a choice gets its recorded result although it is made slightly earlier or later", () => {
   const past = [delayed(10, 7), delayed(30, 9)];
   assert.deepEqual(asked([13, 27], past, 3), [7, 9]);
   assert.deepEqual(asked([14, 26], past, 3), [undefined, undefined]);
@@ -44,7 +44,7 @@ test("choices at the same time get their results in order", () => {
   assert.deepEqual(asked([10, 10, 10], [delayed(10, 7), delayed(10, 8)], 0), [7, 8, undefined]);
 });
 
-test("a removed result becomes the default, and is still counted", () => {
+test("a choice whose recorded result was removed gets the default, and later choices keep theirs", () => {
   const past = [delayed(10, 7), delayed(10, 8)];
   assert.deepEqual(asked([10, 10], past, 3, past.slice(0, 1)), [undefined, 8]);
 });
@@ -54,6 +54,6 @@ test("results for another link or timer are not used", () => {
   const backwards = { ...delayed(10, 7), on: "n2.n1" };
   assert.deepEqual(asked([10], [election, backwards], 3), [undefined]);
   const clock = { now: 10 };
-  const past = { lanes: lanesOf(NODES, [election]), gone: new Set<Entry>(), leewayMs: 3 };
+  const past = { recorded: answersOf(NODES, [election]), gone: new Set<Entry>(), leewayMs: 3 };
   assert.equal(new TimedAnswers(past, clock).next("timer", "0 election"), 7);
 });

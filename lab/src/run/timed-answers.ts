@@ -8,28 +8,28 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Answer, Entry } from "./decision-log.ts";
 import type { ChoiceKind } from "./intervention.ts";
-import { type About, type Answers, ByQuestion } from "./listed-choices.ts";
+import { type About, type Answers, ByChoicePoint } from "./listed-choices.ts";
 
 /**
  * The recorded results of the simulator's choices, in chronological order. Each recurring choice, such as the delay on
  * one link, has its own list.
  */
-type Lanes = ByQuestion<Answer[]>;
+type RecordedAnswers = ByChoicePoint<Answer[]>;
 
 /** A recorded run whose choices are to be reused. `gone` has the entries that were removed from it. */
 export interface Past {
-  readonly lanes: Lanes;
+  readonly recorded: RecordedAnswers;
   readonly gone: ReadonlySet<Entry>;
   /** A choice may reuse a recorded result if their times differ by at most this many milliseconds. */
   readonly leewayMs: number;
 }
 
-export function lanesOf(nodes: readonly NodeId[], entries: readonly Entry[]): Lanes {
-  const lanes: Lanes = new ByQuestion(nodes);
+export function answersOf(nodes: readonly NodeId[], entries: readonly Entry[]): RecordedAnswers {
+  const recorded: RecordedAnswers = new ByChoicePoint(nodes);
   for (const entry of entries) {
-    if (entry.type === "answer") lanes.for(entry.kind, entry.on, () => []).push(entry);
+    if (entry.type === "answer") recorded.for(entry.kind, entry.on, () => []).push(entry);
   }
-  return lanes;
+  return recorded;
 }
 
 export class TimedAnswers implements Answers {
@@ -47,8 +47,8 @@ export class TimedAnswers implements Answers {
   }
 
   next(kind: ChoiceKind, about: About): number | undefined {
-    const { lanes, gone, leewayMs } = this.past;
-    const lane = lanes.get(kind, about);
+    const { recorded, gone, leewayMs } = this.past;
+    const lane = recorded.get(kind, about);
     if (lane === undefined) return undefined;
     const { now } = this.clock;
     let next = this.given.get(lane) ?? 0;

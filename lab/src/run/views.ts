@@ -2,7 +2,7 @@
 
 import type { NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
-import type { Atlas } from "../nemesis/atlas.ts";
+import type { FaultAtlas } from "../nemesis/atlas.ts";
 import type { NemesisView } from "../nemesis/nemesis.ts";
 import type { Simulation } from "../simulator/simulation.ts";
 import type { Cluster, Settled, Tolerance, Workload, RunView } from "../subject.ts";
@@ -60,7 +60,7 @@ export class RunNemesisView implements NemesisView {
   readonly random: Random;
   private readonly simulation: AnySimulation;
   private readonly workload: Workload;
-  private readonly atlas: Atlas;
+  private readonly atlas: FaultAtlas;
   private readonly perform: (action: Action) => void;
 
   constructor(
@@ -68,7 +68,7 @@ export class RunNemesisView implements NemesisView {
     simulation: AnySimulation,
     workload: Workload,
     random: Random,
-    atlas: Atlas,
+    atlas: FaultAtlas,
     perform: (action: Action) => void,
   ) {
     this.nodes = nodes;

@@ -39,7 +39,7 @@ export interface DiskCopy<R> {
  * The disk is damaged in whole regions. Each region covers this many consecutive indices of the replicated state, such
  * as log entries.
  */
-const REGION_PLACES = 8;
+const REGION_INDICES = 8;
 
 export class Disk<R> {
   checkpointed: readonly R[] = [];
@@ -172,6 +172,6 @@ export class Disk<R> {
  */
 function regionOf(substitute: Substitute<unknown> | undefined): number | undefined {
   if (substitute === undefined) return undefined;
-  const region = Math.floor(substitute.from / REGION_PLACES);
-  return substitute.to <= (region + 1) * REGION_PLACES ? region : undefined;
+  const region = Math.floor(substitute.from / REGION_INDICES);
+  return substitute.to <= (region + 1) * REGION_INDICES ? region : undefined;
 }

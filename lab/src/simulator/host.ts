@@ -41,7 +41,7 @@ interface Simulation<V extends Vocabulary, P extends Process<V>> {
     number: number,
   ): HostEvent<V, P>;
   reschedule(event: HostEvent<V, P>, delay: number): void;
-  callOff(event: HostEvent<V, P>): void;
+  cancel(event: HostEvent<V, P>): void;
 }
 
 type Effect<V extends Vocabulary> =
@@ -122,14 +122,14 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     // If the timer is already set, move its event instead of creating a new one. This is the common case, because most
     // timers are reset before they fire.
     if (armed !== undefined && armed.at !== OUT) return this.simulation.reschedule(armed, delay);
-    if (armed !== undefined) this.simulation.callOff(armed);
+    if (armed !== undefined) this.simulation.cancel(armed);
     this.timers.set(timer, this.simulation.schedule(delay, "timer", this, this.self, timer, 0));
   }
 
   cancelTimer(timer: V["Timer"]): void {
     const armed = this.timers.get(timer);
     if (armed === undefined) return;
-    this.simulation.callOff(armed);
+    this.simulation.cancel(armed);
     this.timers.delete(timer);
     this.simulation.observer?.armed?.(this.self, timer, Infinity);
   }
@@ -196,7 +196,7 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   clear(): void {
     this.process = undefined;
     this.held.clear();
-    for (const armed of this.timers.values()) this.simulation.callOff(armed);
+    for (const armed of this.timers.values()) this.simulation.cancel(armed);
     this.timers.clear();
     this.backlog = [];
     this.paused = false;

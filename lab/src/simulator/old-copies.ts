@@ -42,7 +42,7 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
     const next = { starts: copy.starts + 1, start: "", position: copy.durable };
     return [...this.hosts.keys()].every((other) => {
       const seen = this.seen.get(other)?.get(node);
-      return other === node || (seen !== undefined && isSetBack(next, seen));
+      return other === node || (seen !== undefined && isRolledBack(next, seen));
     });
   }
 
@@ -85,12 +85,12 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
 
   private refuses(observer: NodeId, node: NodeId): boolean {
     const seen = this.seen.get(observer)?.get(node);
-    return seen !== undefined && isSetBack(this.hosts.get(node)!.disk.state, seen);
+    return seen !== undefined && isRolledBack(this.hosts.get(node)!.disk.state, seen);
   }
 }
 
 /** Whether a disk lacks something that another node has `seen` on it. */
-function isSetBack(disk: DiskState, seen: DiskState): boolean {
+function isRolledBack(disk: DiskState, seen: DiskState): boolean {
   if (disk.starts === seen.starts) return disk.start !== seen.start;
   return disk.starts < seen.starts || disk.position < seen.position;
 }

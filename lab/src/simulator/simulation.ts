@@ -542,7 +542,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.queue.push(event);
   }
 
-  callOff(event: HostEvent<V, P>): void {
+  cancel(event: HostEvent<V, P>): void {
     if (event.at !== OUT) this.queue.remove(event);
     else {
       const { backlog } = event.host;

@@ -81,7 +81,7 @@ test("plain data is formatted with its fields", () => {
   assert.equal(plainText({ bytes: new Uint8Array([1, 2]) }), "bytes=2 bytes");
 });
 
-test("the error for a trace that is too long proposes an end of the run", () => {
+test("the error for a trace that is too long suggests an earlier end for the run", () => {
   const run = decodeRun("maximum@1,nodes=2,seed=3,scenario=calm", subject);
   const tracer = new Tracer(subject.format, 100);
   assert.throws(

@@ -28,7 +28,7 @@ export interface Pending<V extends Vocabulary> {
 }
 
 /** If the cluster has not become idle after this many message deliveries, the script fails. */
-const ENOUGH = 2_000;
+const MAX_DELIVERIES = 2_000;
 
 export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> implements NodeEnvironment<V, P> {
   readonly format: Format<V, P>;
@@ -152,7 +152,7 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
     for (let delivered = 0; ; delivered++) {
       const next = this.pending.find(({ from, to, late }) => !late && among.includes(from) && among.includes(to));
       if (next === undefined) return;
-      invariant(delivered < ENOUGH, "the cluster becomes idle");
+      invariant(delivered < MAX_DELIVERIES, "the cluster becomes idle");
       this.deliver(next);
     }
   }

@@ -148,7 +148,7 @@ test("a timer advances its node's clock to its time, never back", () => {
   assert.match(last("advance * 300", "choose a 2", "fire a tick"), /output now 300, chose 2/);
 });
 
-test("a busy node collects inputs until it is idle", () => {
+test("after `busy`, a node's inputs form one batch until `idle`", () => {
   const trace = last("busy a", "ask a gather", "ask a gather", "idle a");
   assert.equal(trace, "  a: idle\n    output~ gathered 2");
 });

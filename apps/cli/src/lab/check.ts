@@ -1,7 +1,7 @@
 /** `quorate check`: runs the model checker on protocols, and counts the states of published models. */
 
 import { didYouMean, plainText, type Vocabulary } from "@quorate/kernel";
-import { ownLimits, ownModel } from "@quorate/lab";
+import { customLimits, customModel } from "@quorate/lab";
 import { type Action, check as search, type Progress, type Verdict, type Violation } from "@quorate/lab/checker";
 import { type Publication, PUBLICATIONS } from "@quorate/lab/published";
 import {
@@ -68,16 +68,16 @@ async function modelOfModule(file: string, { bug, model, set = [] }: CheckFlags)
     throw new CliError({ code: "usage", reason: "a module has only one model, so leave out --model" });
   checkBug(await protocolOf(file), bug);
   const { definition } = await loadModule(file);
-  const settings = ownLimits(definition);
+  const settings = customLimits(definition);
   // List the model's client requests in the summary, because the check proves nothing about other requests.
-  const { asks = [] } = ownModel(definition, withSettings({ protocol: file, model: "model", settings }, set), bug);
+  const { asks = [] } = customModel(definition, withSettings({ protocol: file, model: "model", settings }, set), bug);
   const requests = asks.map(({ node, request }) => `${node}: ${plainText(request)}`).join(", ");
   return {
     protocol: file,
     model: bug ?? "model",
     summary: requests === "" ? "without requests" : `with the requests ${requests}`,
     settings,
-    run: (limits, options) => search(ownModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
+    run: (limits, options) => search(customModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
   };
 }
 

@@ -2,14 +2,14 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 
-import { encodeRun, type Finding, type FleetPlan, play, runOfSeed, Tally } from "@quorate/lab";
+import { encodeRun, type Finding, type SeedPlan, play, runOfSeed, Tally } from "@quorate/lab";
 
 import { loadSubject } from "./subjects.ts";
 
 /** One worker's share of the seeds: `first`, `first + step`, … up to `last`. */
 export interface Task {
   readonly protocol: string;
-  readonly plan: FleetPlan;
+  readonly plan: SeedPlan;
   readonly first: number;
   readonly step: number;
   readonly last: number;

@@ -4,7 +4,7 @@ import { builtFile } from "@quorate/net/built-file";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 
-import { type FleetPlan, type Subject, Tally } from "@quorate/lab";
+import { type SeedPlan, type Subject, Tally } from "@quorate/lab";
 
 import type { Failure, Progress, Task } from "./fleet-worker.ts";
 
@@ -38,7 +38,7 @@ export class Fleet {
   readonly jobs: number;
   private readonly tasks: readonly Task[];
 
-  constructor(subject: Subject, plan: FleetPlan, seeds: Seeds, shard: Shard, jobs?: number) {
+  constructor(subject: Subject, plan: SeedPlan, seeds: Seeds, shard: Shard, jobs?: number) {
     this.total = Math.max(0, Math.ceil((seeds.count - shard.index + 1) / shard.count));
     const useful = Math.min(availableParallelism(), Math.ceil(this.total / RUNS_PER_THREAD));
     this.jobs = Math.max(1, Math.min(jobs ?? useful, this.total));

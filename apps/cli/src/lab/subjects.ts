@@ -1,6 +1,6 @@
 /** Everything that the lab's commands simulate: the protocols, the services, and users' modules. */
 
-import { ownSubject, type Subject } from "@quorate/lab";
+import { customSubject, type Subject } from "@quorate/lab";
 
 import { isModule, loadModule } from "./modules.ts";
 
@@ -23,7 +23,7 @@ export async function subjectNames(): Promise<readonly string[]> {
 export async function loadSubject(name: string): Promise<Subject | undefined> {
   if (isModule(name)) {
     const loaded = await loadModule(name);
-    return ownSubject(loaded.name, loaded.definition);
+    return customSubject(loaded.name, loaded.definition);
   }
   // Each worker thread calls this function, so it loads the built-in protocols only if one of them is wanted.
   const service = await SERVICES.get(name)?.();

@@ -16,7 +16,7 @@ export function graphOf(edges: readonly Edge[]): Graph {
 }
 
 /** Strongly connected components with more than one node (Tarjan 1972). Not recursive, since histories are long. */
-export function knots(graph: Graph): readonly ReadonlySet<number>[] {
+export function stronglyConnected(graph: Graph): readonly ReadonlySet<number>[] {
   const order = new Map<number, number>();
   const low = new Map<number, number>();
   const onStack = new Set<number>();
@@ -44,9 +44,9 @@ export function knots(graph: Graph): readonly ReadonlySet<number>[] {
       const above = work.at(-1);
       if (above !== undefined) lower(low, above.node, low.get(top.node)!);
       if (low.get(top.node) !== order.get(top.node)) continue;
-      const knot = stack.splice(stack.lastIndexOf(top.node));
-      for (const node of knot) onStack.delete(node);
-      if (knot.length > 1) found.push(new Set(knot));
+      const component = stack.splice(stack.lastIndexOf(top.node));
+      for (const node of component) onStack.delete(node);
+      if (component.length > 1) found.push(new Set(component));
     }
   }
   return found;
@@ -57,20 +57,20 @@ function lower(low: Map<number, number>, node: number, value: number): void {
 }
 
 /**
- * Returns a shortest cycle within the strongly connected component `knot`. The cycle's first edge must have one of the
+ * Returns a shortest cycle within the strongly connected component `component`. The cycle's first edge must have one of the
  * types in `first`, and all its other edges one of the types in `then`.
  */
 export function cycle(
   graph: Graph,
-  knot: ReadonlySet<number>,
+  component: ReadonlySet<number>,
   first: readonly Dependency[],
   then: readonly Dependency[],
 ): readonly Edge[] | undefined {
   let best: readonly Edge[] | undefined;
-  for (const node of knot) {
+  for (const node of component) {
     for (const edge of graph.get(node) ?? []) {
-      if (!first.includes(edge.type) || !knot.has(edge.to)) continue;
-      const back = path(graph, knot, edge.to, edge.from, then);
+      if (!first.includes(edge.type) || !component.has(edge.to)) continue;
+      const back = path(graph, component, edge.to, edge.from, then);
       if (back === undefined || (best !== undefined && best.length <= back.length + 1)) continue;
       best = [edge, ...back];
       if (best.length === 2) return best;
@@ -82,7 +82,7 @@ export function cycle(
 /** A shortest path with edges of the given types, by breadth-first search. */
 function path(
   graph: Graph,
-  knot: ReadonlySet<number>,
+  component: ReadonlySet<number>,
   from: number,
   to: number,
   types: readonly Dependency[],
@@ -99,7 +99,7 @@ function path(
       return edges.toReversed();
     }
     for (const edge of graph.get(node) ?? []) {
-      if (!types.includes(edge.type) || !knot.has(edge.to) || reached.has(edge.to)) continue;
+      if (!types.includes(edge.type) || !component.has(edge.to) || reached.has(edge.to)) continue;
       reached.set(edge.to, edge);
       queue.push(edge.to);
     }

@@ -148,7 +148,7 @@ test("a stale read violates only the order in real time", () => {
   assert.deepEqual(anomalies(together(...history.map(({ value }) => value))), []);
 });
 
-test("anomalies of single reads", () => {
+test("anomalies within a single read are found", () => {
   assert.deepEqual(anomalies(together([["r", "x", [1]]])), ["garbage"]);
   const own = together([
     ["append", "x", 1],

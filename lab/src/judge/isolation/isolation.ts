@@ -7,7 +7,7 @@
 import { withDefaults } from "@quorate/kernel";
 
 import { LIMITS, type ReadOptions } from "../history.ts";
-import { cycle, type Graph, graphOf, knots } from "./cycles.ts";
+import { cycle, type Graph, graphOf, stronglyConnected } from "./cycles.ts";
 import { dependencies, type Dependency, type Edge } from "./dependencies.ts";
 import { readTransactions, type Transaction } from "./transactions.ts";
 import { observe, type ReadAnomaly } from "./versions.ts";
@@ -76,15 +76,15 @@ export function judgeIsolation(history: string | readonly Transaction[], options
   }));
   const edges = dependencies(transactions, observed);
   const data = graphOf(edges.filter(({ type }) => type !== "rt"));
-  for (const knot of knots(data)) {
-    const found = worst(data, knot, []);
+  for (const component of stronglyConnected(data)) {
+    const found = worst(data, component, []);
     if (found !== undefined) anomalies.push(anomaly(found.type, found.edges));
   }
   const cyclic = anomalies.some(({ type }) => type.startsWith("G") && type !== "G1a" && type !== "G1b");
   if (!cyclic) {
     const timed = graphOf(edges);
-    for (const knot of knots(timed)) {
-      const found = worst(timed, knot, ["rt"]);
+    for (const component of stronglyConnected(timed)) {
+      const found = worst(timed, component, ["rt"]);
       if (found !== undefined) anomalies.push(anomaly(`${found.type}-realtime`, found.edges));
     }
   }
@@ -111,7 +111,7 @@ function anomalyLines(
 /** Finds the most severe kind of dependency cycle in one strongly connected component of the graph. */
 function worst(
   graph: Graph,
-  knot: ReadonlySet<number>,
+  component: ReadonlySet<number>,
   also: readonly Dependency[],
 ): { readonly type: CycleAnomaly; readonly edges: readonly Edge[] } | undefined {
   const flow: readonly Dependency[] = ["ww", "wr", ...also];
@@ -122,7 +122,7 @@ function worst(
     ["G2", ["rw"], ["rw", ...flow]],
   ];
   for (const [type, first, then] of kinds) {
-    const edges = cycle(graph, knot, first, then);
+    const edges = cycle(graph, component, first, then);
     if (edges !== undefined) return { type, edges };
   }
   return undefined;

@@ -6,7 +6,7 @@
 import { type Broken, type NodeId, plainText, type Process, type Random, type Vocabulary } from "@quorate/kernel";
 
 import { play } from "../run/play.ts";
-import { runOfSeed } from "../run/fleet.ts";
+import { runOfSeed } from "../run/seeds.ts";
 import { RunError } from "../run/run.ts";
 import { COMMON } from "../run/scenario.ts";
 import type { RunView, Settled, Subject, Workload } from "../subject.ts";
@@ -33,7 +33,7 @@ const UNDECIDED = {
 const COMPARED_STEPS = 2_000;
 
 /** @param name - The name by which a recorded run refers to the protocol. */
-export function ownSubject(name: string, definition: ProtocolDefinition): Subject {
+export function customSubject(name: string, definition: ProtocolDefinition): Subject {
   const { nodes: size = 3, recoveryMs = 30_000, tolerates, bugs = {}, linearizable } = definition;
   const properties = [
     ...Object.keys({ ...definition.invariants, ...definition.responses }),
@@ -74,7 +74,7 @@ export function ownSubject(name: string, definition: ProtocolDefinition): Subjec
         releases: 1,
         recoveryMs,
         create: (node) => createProcess(definition, bug, node, nodes),
-        workload: (view) => new OwnWorkload(definition, nodes, view),
+        workload: (view) => new CustomWorkload(definition, nodes, view),
       };
     },
   };
@@ -100,7 +100,7 @@ export function checkDeterminism(subject: Subject): void {
   );
 }
 
-class OwnWorkload implements Workload {
+class CustomWorkload implements Workload {
   private readonly definition: ProtocolDefinition;
   private readonly nodes: readonly NodeId[];
   private readonly view: RunView;

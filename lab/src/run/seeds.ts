@@ -10,7 +10,7 @@ import type { Outcome } from "./play.ts";
 import { type Run, settingsOf } from "./run.ts";
 import { COMMON, special } from "./scenario.ts";
 
-export interface FleetPlan {
+export interface SeedPlan {
   /** The parameters that are fixed for all seeds. Each seed picks random values for the others. */
   readonly given: Settings;
   /**
@@ -28,7 +28,7 @@ export interface FleetPlan {
  * it.
  * @throws RunError for invalid settings.
  */
-export function runOfSeed(subject: Subject, seed: number, plan: FleetPlan): Run {
+export function runOfSeed(subject: Subject, seed: number, plan: SeedPlan): Run {
   const random = new Random(seed).fork(25);
   const drawn: { [name: string]: number } = {};
   for (const [name, { swarm }] of Object.entries(subject.parameters)) {

@@ -32,13 +32,13 @@ interface Calls {
 }
 
 /** Returns the limits of the search, which `quorate check --set` can change. */
-export function ownLimits({ check = {} }: ProtocolDefinition): Settings {
+export function customLimits({ check = {} }: ProtocolDefinition): Settings {
   const { nodes = 2, crashes = 1, timeouts = 2, duplicates = 1 } = check;
   return { nodes, crashes, timeouts, duplicates };
 }
 
-/** @param limits - A value for each name that {@link ownLimits} returns. */
-export function ownModel(
+/** @param limits - A value for each name that {@link customLimits} returns. */
+export function customModel(
   definition: ProtocolDefinition,
   limits: Settings,
   bug: string | undefined,
