@@ -28,7 +28,7 @@ const action = fc.oneof(
   fc.record({ type: fc.constant("sync" as const), server: fc.nat(2), other: fc.nat(2) }),
 );
 
-test("the siblings are the writes that no known write has read", () => {
+test("the siblings are the writes that no known write has overwritten", () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 50 }), (script) => {
       const sets = SERVERS.map(() => new DottedSet<number>());
@@ -116,7 +116,7 @@ test("a deletion with a context keeps writes that are not in it", () => {
   assert.deepEqual(gone.sync(set).values, [], "deleted values do not return");
 });
 
-test("reconciling writes one value that replaces all siblings; reading the greatest writes nothing", () => {
+test("reconcile replaces all siblings by one value, and greatest leaves the set unchanged", () => {
   const a = new DottedSet<number>().write(VersionVector.empty, "r", 1);
   const b = new DottedSet<number>().write(VersionVector.empty, "s", 5);
   const both = a.sync(b);

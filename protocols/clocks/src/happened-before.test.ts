@@ -186,7 +186,7 @@ test("interval tree stamps are ordered as the sets of their events", () => {
   );
 });
 
-test("all identities together are the whole interval, and they do not overlap", () => {
+test("the identities of all interval tree stamps cover the whole interval, and they do not overlap", () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (script) => {
       const all = playIntervals(script).reduce((sum, { stamp }) => sum.join(stamp), new IntervalStamp(0, 0));

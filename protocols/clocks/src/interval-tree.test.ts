@@ -9,7 +9,7 @@ import { ClockError } from "./errors.ts";
 import { IntervalStamp } from "./interval-tree.ts";
 import { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
 
-test("the run of the paper's figure gives the paper's stamps (§4)", () => {
+test("the example in the paper's figure gives the paper's stamps (§4)", () => {
   const [a, b] = IntervalStamp.seed.fork();
   const [a1, c] = a.event().fork();
   const a2 = a1.event();

@@ -31,7 +31,7 @@ test("the order of vectors is the inclusion of their sets of events", () => {
   );
 });
 
-test("merge is the union of the sets, meet the intersection", () => {
+test("merge is the union of two vectors' events, and meet is their intersection", () => {
   fc.assert(
     fc.property(vectors, vectors, (a, b) => {
       assert.deepEqual(events(a.merge(b)), new Set([...events(a), ...events(b)]));

@@ -1,4 +1,4 @@
-/** The ballot numbers of Paxos Commit. They are unique because each contains its leader's name and restart count. */
+/** The ballot numbers of Paxos Commit. They are unique because each contains its leader's name and incarnation. */
 
 import type { NodeId } from "@quorate/kernel";
 

@@ -19,7 +19,7 @@ import type { Outcome, TxId, Vote } from "./outcome.ts";
 import { checkConfig, type CommitConfig } from "./config.ts";
 import { EndedTransactions } from "./ended-transactions.ts";
 import type { Message, PendingState, Record, Timer } from "./messages.ts";
-import { Poll } from "./poll.ts";
+import { Tally } from "./tally.ts";
 import { parseTxId } from "./tx-id.ts";
 import { TxNames } from "./tx-names.ts";
 
@@ -33,8 +33,8 @@ export interface Branch {
   decider: NodeId | undefined;
 }
 
-/** A transaction's participants. `bound` lists those among them that must be told the outcome. */
-export type Parties = Pick<Poll, "participants" | "bound">;
+/** A transaction's participants. `toNotify` lists those among them that must be told the outcome. */
+export type Parties = Pick<Tally, "participants" | "toNotify">;
 
 /**
  * Up to this many unfinished transactions are retried once per `retryMs`. With more of them, the retry interval grows
@@ -53,7 +53,7 @@ export abstract class CommitNode implements AtomicCommit {
   // The coordinator.
   private readonly names: TxNames = new TxNames();
   /** The vote counts of the transactions that this node coordinates and has not decided yet. */
-  readonly polls: Map<TxId, Poll> = new Map();
+  readonly tallies: Map<TxId, Tally> = new Map();
   readonly announcements: Announcements = new Announcements();
 
   // The participant.
@@ -78,7 +78,7 @@ export abstract class CommitNode implements AtomicCommit {
    * link.
    */
   protected get retryMs(): number {
-    const retried = this.polls.size + this.announcements.size + this.branches.size;
+    const retried = this.tallies.size + this.announcements.size + this.branches.size;
     return this.config.retryMs * Math.min(1 + Math.floor(retried / RETRIES_AT_ONCE), BACKOFF_MAX);
   }
 
@@ -126,10 +126,10 @@ export abstract class CommitNode implements AtomicCommit {
     switch (request.type) {
       case "begin":
         this.names.expire(ctx.now - this.config.openMs);
-        if (this.names.size + this.polls.size >= this.config.maxUnfinished) {
+        if (this.names.size + this.tallies.size >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
-        // The new transaction's name contains this node's restart count (`incarnation`). The reply waits until that count is
+        // The new transaction's name contains this node's incarnation. The reply waits until that number is
         // on disk, because a crash could otherwise lead to the same name being issued twice (commit-C1).
         return ctx.reply(id, { type: "begun", tx: this.names.begin(ctx.self, ctx.now) });
       case "commit":
@@ -193,54 +193,54 @@ export abstract class CommitNode implements AtomicCommit {
     if (participants.some((node) => this.announcements.awaits(node, this.config.maxUnfinished))) {
       return ctx.reply(id, { type: "rejected", reason: "overloaded" });
     }
-    const poll = new Poll(id, participants);
-    this.polls.set(tx, poll);
-    this.beginVoting(ctx, tx, poll);
+    const tally = new Tally(id, participants);
+    this.tallies.set(tx, tally);
+    this.beginVoting(ctx, tx, tally);
   }
 
-  protected beginVoting(ctx: Ctx, tx: TxId, poll: Poll): void {
+  protected beginVoting(ctx: Ctx, tx: TxId, tally: Tally): void {
     ctx.setTimer(`votes:${tx}`, this.config.voteMs);
-    this.askForVotes(ctx, tx, poll);
+    this.askForVotes(ctx, tx, tally);
   }
 
-  private askForVotes(ctx: Ctx, tx: TxId, { participants, waiting }: Poll): void {
-    const floor = this.names.floor([...this.polls.keys(), ...this.announcements.keys()]);
+  private askForVotes(ctx: Ctx, tx: TxId, { participants, waiting }: Tally): void {
+    const floor = this.names.floor([...this.tallies.keys(), ...this.announcements.keys()]);
     for (const node of waiting) ctx.send(node, { type: "prepare", tx, participants, floor });
     this.resendLater(ctx, tx);
   }
 
   protected onVote(ctx: Ctx, from: NodeId, tx: TxId, vote: Vote): void {
-    const poll = this.polls.get(tx);
+    const tally = this.tallies.get(tx);
     // Ignore the vote if it is a duplicate, or if the transaction is already decided or was begun before a restart. A
     // participant that voted yes will ask for the outcome itself.
-    if (poll === undefined || !poll.waiting.has(from)) return;
-    poll.count(from, vote);
-    if (vote === "no") return this.decide(ctx, tx, "aborted", poll);
-    if (poll.waiting.size > 0) return;
+    if (tally === undefined || !tally.waiting.has(from)) return;
+    tally.count(from, vote);
+    if (vote === "no") return this.decide(ctx, tx, "aborted", tally);
+    if (tally.waiting.size > 0) return;
     ctx.cancelTimer(`votes:${tx}`);
     ctx.cancelTimer(`resend:${tx}`);
-    this.onAllPrepared(ctx, tx, poll);
+    this.onAllPrepared(ctx, tx, tally);
   }
 
   /** Called when every participant has voted and none has voted no. */
-  protected abstract onAllPrepared(ctx: Ctx, tx: TxId, poll: Poll): void;
+  protected abstract onAllPrepared(ctx: Ctx, tx: TxId, tally: Tally): void;
 
   /** Aborts a transaction because some participants have not voted in time. */
   protected onVotesTimeout(ctx: Ctx, tx: TxId): void {
-    this.decide(ctx, tx, "aborted", this.polls.get(tx)!);
+    this.decide(ctx, tx, "aborted", this.tallies.get(tx)!);
   }
 
   // Deciding and announcing the outcome. The coordinator does this, or a participant that has taken its place.
 
   /** Persists an outcome, answers the client, and sends the outcome to the participants that need it. */
-  protected decide(ctx: Ctx, tx: TxId, outcome: Outcome, { participants, bound }: Parties): void {
-    const poll = this.polls.get(tx);
-    this.polls.delete(tx);
+  protected decide(ctx: Ctx, tx: TxId, outcome: Outcome, { participants, toNotify }: Parties): void {
+    const tally = this.tallies.get(tx);
+    this.tallies.delete(tx);
     ctx.cancelTimer(`votes:${tx}`);
     ctx.cancelTimer(`resend:${tx}`);
-    const isRemembered = bound.length > 0 && this.isAcknowledged(outcome);
+    const isRemembered = toNotify.length > 0 && this.isAcknowledged(outcome);
     if (isRemembered) {
-      this.announcements.add(tx, outcome, bound);
+      this.announcements.add(tx, outcome, toNotify);
       this.resendLater(ctx, tx);
     }
     if (isRemembered || this.persistsPresumed) {
@@ -250,12 +250,12 @@ export abstract class CommitNode implements AtomicCommit {
       this.write(ctx, { type: "decided", tx, outcome, participants: waiting });
     }
     ctx.note({ type: "decided", tx, outcome });
-    this.announce(ctx, tx, outcome, poll, bound);
+    this.announce(ctx, tx, outcome, tally, toNotify);
   }
 
-  protected announce(ctx: Ctx, tx: TxId, outcome: Outcome, poll: Poll | undefined, bound: readonly NodeId[]): void {
-    if (poll !== undefined) ctx.reply(poll.request, { type: "outcome", tx, outcome });
-    for (const node of bound) ctx.send(node, { type: "decide", tx, outcome });
+  protected announce(ctx: Ctx, tx: TxId, outcome: Outcome, tally: Tally | undefined, toNotify: readonly NodeId[]): void {
+    if (tally !== undefined) ctx.reply(tally.request, { type: "outcome", tx, outcome });
+    for (const node of toNotify) ctx.send(node, { type: "decide", tx, outcome });
   }
 
   /** Whether participants must acknowledge this outcome. If so, the deciding node stores it until all of them have. */
@@ -272,8 +272,8 @@ export abstract class CommitNode implements AtomicCommit {
   }
 
   private onResendTimeout(ctx: Ctx, tx: TxId): void {
-    const poll = this.polls.get(tx);
-    if (poll !== undefined) return this.askForVotes(ctx, tx, poll);
+    const tally = this.tallies.get(tx);
+    if (tally !== undefined) return this.askForVotes(ctx, tx, tally);
     const announcement = this.announcements.get(tx);
     if (announcement === undefined) return;
     const { outcome, waiting } = announcement;

@@ -120,7 +120,7 @@ function begin(
   });
 }
 
-test("a participant that has committed and not applied it recovers from a checkpoint as pre-committed", () => {
+test("a participant whose resource has not applied a commit yet recovers from a checkpoint as pre-committed", () => {
   const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
     seed: 1,
     nodes: ["c", "p"],

@@ -14,9 +14,9 @@ import type { Fate, Record } from "./messages.ts";
 import { parseTxId, type TxName } from "./tx-id.ts";
 
 /** The transactions of one coordinator. */
-interface Memory {
+interface CoordinatorHistory {
   /**
-   * The highest restart count (incarnation) that this node has seen from the coordinator. Records from earlier incarnations are
+   * The highest incarnation that this node has seen from the coordinator. Records from earlier incarnations are
    * removed.
    */
   readonly incarnation: number;
@@ -26,19 +26,19 @@ interface Memory {
 }
 
 export class EndedTransactions {
-  private readonly memories: Map<NodeId, Memory> = new Map();
+  private readonly histories: Map<NodeId, CoordinatorHistory> = new Map();
 
   /** How a transaction ended here: "forgotten" if its record has been removed, and undefined if it has not ended. */
   fateOf(tx: TxId): Fate | "forgotten" | undefined {
     const { coordinator, incarnation, sequence } = parseTxId(tx)!;
-    const memory = this.memories.get(coordinator);
-    if (memory === undefined || memory.incarnation < incarnation) return undefined;
-    if (memory.incarnation > incarnation || sequence < memory.floor) return "forgotten";
-    return memory.fates.get(tx);
+    const history = this.histories.get(coordinator);
+    if (history === undefined || history.incarnation < incarnation) return undefined;
+    if (history.incarnation > incarnation || sequence < history.floor) return "forgotten";
+    return history.fates.get(tx);
   }
 
   add(tx: TxId, fate: Fate): void {
-    this.memoryOf(parseTxId(tx)!)?.fates.set(tx, fate);
+    this.historyOf(parseTxId(tx)!)?.fates.set(tx, fate);
   }
 
   /**
@@ -46,11 +46,11 @@ export class EndedTransactions {
    * from before its last restart.
    */
   raiseFloor(tx: TxId, floor: number): void {
-    const memory = this.memoryOf(parseTxId(tx)!);
-    if (memory === undefined || floor <= memory.floor) return;
-    memory.floor = floor;
-    for (const ended of memory.fates.keys()) {
-      if (parseTxId(ended)!.sequence < floor) memory.fates.delete(ended);
+    const history = this.historyOf(parseTxId(tx)!);
+    if (history === undefined || floor <= history.floor) return;
+    history.floor = floor;
+    for (const ended of history.fates.keys()) {
+      if (parseTxId(ended)!.sequence < floor) history.fates.delete(ended);
     }
   }
 
@@ -60,37 +60,37 @@ export class EndedTransactions {
    */
   floorOf(tx: TxId): number {
     const { coordinator, incarnation } = parseTxId(tx)!;
-    const memory = this.memories.get(coordinator);
-    return memory?.incarnation === incarnation ? memory.floor : 0;
+    const history = this.histories.get(coordinator);
+    return history?.incarnation === incarnation ? history.floor : 0;
   }
 
   recover({ coordinator, incarnation, floor }: Extract<Record, { readonly type: "memory" }>): void {
-    this.memories.set(coordinator, { incarnation, floor, fates: new Map() });
+    this.histories.set(coordinator, { incarnation, floor, fates: new Map() });
   }
 
   image(): readonly Record[] {
-    const memories = [...this.memories].map(([coordinator, { incarnation, floor }]): Record => {
+    const histories = [...this.histories].map(([coordinator, { incarnation, floor }]): Record => {
       return { type: "memory", coordinator, incarnation, floor };
     });
     const ended = [...this.entries()].map(([tx, fate]): Record => ({ type: "ended", tx, fate }));
-    return [...memories, ...ended];
+    return [...histories, ...ended];
   }
 
   private *entries(): Iterable<readonly [TxId, Fate]> {
-    for (const { fates } of this.memories.values()) yield* fates;
+    for (const { fates } of this.histories.values()) yield* fates;
   }
 
   /**
    * Returns what this node remembers about a coordinator's transactions. A higher `incarnation` than before means that the
    * coordinator has restarted, so the old data is discarded. For a lower `incarnation`, the result is undefined.
    */
-  private memoryOf({ coordinator, incarnation }: TxName): Memory | undefined {
-    const known = this.memories.get(coordinator);
+  private historyOf({ coordinator, incarnation }: TxName): CoordinatorHistory | undefined {
+    const known = this.histories.get(coordinator);
     if (known !== undefined && known.incarnation >= incarnation) {
       return known.incarnation === incarnation ? known : undefined;
     }
-    const memory = { incarnation, floor: 0, fates: new Map<TxId, Fate>() };
-    this.memories.set(coordinator, memory);
-    return memory;
+    const history = { incarnation, floor: 0, fates: new Map<TxId, Fate>() };
+    this.histories.set(coordinator, history);
+    return history;
   }
 }

@@ -37,13 +37,13 @@ function ballotText({ round, incarnation, leader }: Ballot): string {
 }
 
 /** Pending work of a node, with its transactions: `prepared a.1.1 a.1.2; undecided a.1.3`. */
-function stateOf({ polls, branches, announcements }: CommitNode): string {
+function stateOf({ tallies, branches, announcements }: CommitNode): string {
   const groups = new Map<string, TxId[]>();
   const add = (group: string, tx: TxId): void => {
     groups.set(group, [...(groups.get(group) ?? []), tx]);
   };
   for (const [tx, { state }] of branches) add(state, tx);
-  for (const tx of polls.keys()) add("undecided", tx);
+  for (const tx of tallies.keys()) add("undecided", tx);
   for (const tx of announcements.keys()) add("not acknowledged", tx);
   if (groups.size === 0) return "idle";
   return [...groups].map(([group, txs]) => `${group} ${txs.join(" ")}`).join("; ");

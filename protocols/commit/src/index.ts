@@ -9,8 +9,8 @@ export { THREE_PHASE_DEFAULTS, ThreePhaseCommit, type ThreePhaseConfig } from ".
 export { Acceptor } from "./acceptor.ts";
 export type { Ballot } from "./ballot.ts";
 export type { Accepted, PendingState } from "./messages.ts";
-export type { Poll } from "./poll.ts";
-export { type Move, quorumMove, type States } from "./termination.ts";
+export type { Tally } from "./tally.ts";
+export { type NextStep, quorumStep, type States } from "./termination.ts";
 export { type Branch, CommitNode, type Parties } from "./commit-node.ts";
 export { commitFormat } from "./format.ts";
 export { Agreement, commitInvariants } from "./invariants.ts";

@@ -19,7 +19,7 @@ import { type Ballot, FIRST_BALLOT, isLower, isSameBallot } from "./ballot.ts";
 import { type Branch, CommitNode, type Ctx, type Parties } from "./commit-node.ts";
 import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 import type { Accepted, Message, Record, Timer } from "./messages.ts";
-import type { Poll } from "./poll.ts";
+import type { Tally } from "./tally.ts";
 import { parseTxId, txId } from "./tx-id.ts";
 
 export interface PaxosCommitConfig extends CommitConfig {
@@ -108,9 +108,9 @@ export class PaxosCommit extends CommitNode {
 
   // The first ballot: participants propose, the coordinator learns.
 
-  protected override beginVoting(ctx: Ctx, tx: TxId, poll: Poll): void {
-    this.lead(tx, poll.participants, FIRST_BALLOT);
-    super.beginVoting(ctx, tx, poll);
+  protected override beginVoting(ctx: Ctx, tx: TxId, tally: Tally): void {
+    this.lead(tx, tally.participants, FIRST_BALLOT);
+    super.beginVoting(ctx, tx, tally);
   }
 
   /**
@@ -133,7 +133,7 @@ export class PaxosCommit extends CommitNode {
   protected override onVotesTimeout(ctx: Ctx, tx: TxId): void {
     // Stop retransmitting `prepare`, because a higher ballot decides without further votes.
     ctx.cancelTimer(`resend:${tx}`);
-    this.takeOver(ctx, tx, this.polls.get(tx)!.participants);
+    this.takeOver(ctx, tx, this.tallies.get(tx)!.participants);
     ctx.setTimer(`votes:${tx}`, this.config.voteMs, this.config.voteMs);
   }
 
@@ -154,7 +154,7 @@ export class PaxosCommit extends CommitNode {
   /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */
   private takeOver(ctx: Ctx, tx: TxId, participants: readonly NodeId[]): void {
     const round = (this.leads.get(tx)?.highestRound ?? 0) + 1;
-    // The ballot includes this node's restart count (`incarnation`), so it differs from all ballots before a restart. The
+    // The ballot includes this node's incarnation, so it differs from all ballots before a restart. The
     // count is on disk before the first message leaves (K4).
     const ballot = Object.freeze({ round, incarnation: this.incarnation, leader: ctx.self });
     this.lead(tx, participants, ballot);
@@ -215,7 +215,7 @@ export class PaxosCommit extends CommitNode {
     // Normally a ballot's leader announces the outcome. The first ballot has no leader, so the coordinator does that,
     // and any other node just applies the outcome itself.
     if (ballot.round === 0 && coordinator !== ctx.self) this.onDecide(ctx, coordinator, tx, outcome);
-    else this.decide(ctx, tx, outcome, { participants, bound: participants });
+    else this.decide(ctx, tx, outcome, { participants, toNotify: participants });
   }
 
   private lead(tx: TxId, participants: readonly NodeId[], ballot: Ballot): void {
@@ -235,20 +235,20 @@ export class PaxosCommit extends CommitNode {
     ctx: Ctx,
     tx: TxId,
     outcome: Outcome,
-    poll: Poll | undefined,
-    bound: readonly NodeId[],
+    tally: Tally | undefined,
+    toNotify: readonly NodeId[],
   ): void {
-    if (poll !== undefined) ctx.replyEagerly(poll.request, { type: "outcome", tx, outcome });
+    if (tally !== undefined) ctx.replyEagerly(tally.request, { type: "outcome", tx, outcome });
     // With the `fast` option, the acceptors tell the participants of a commit directly, so nothing needs to be sent
     // here.
-    if (this.fast && poll !== undefined && outcome === "committed") return;
-    for (const node of bound) ctx.sendEagerly(node, { type: "decide", tx, outcome });
+    if (this.fast && tally !== undefined && outcome === "committed") return;
+    for (const node of toNotify) ctx.sendEagerly(node, { type: "decide", tx, outcome });
   }
 
   protected override onDecide(ctx: Ctx, from: NodeId, tx: TxId, outcome: Outcome): void {
-    const poll = this.polls.get(tx);
-    if (poll === undefined) this.leads.delete(tx);
-    else this.decide(ctx, tx, outcome, poll);
+    const tally = this.tallies.get(tx);
+    if (tally === undefined) this.leads.delete(tx);
+    else this.decide(ctx, tx, outcome, tally);
     super.onDecide(ctx, from, tx, outcome);
   }
 

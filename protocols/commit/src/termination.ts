@@ -10,13 +10,13 @@ import type { PendingState } from "./messages.ts";
 
 export type States = ReadonlyMap<NodeId, PendingState>;
 
-export type Move =
+export type NextStep =
   | { readonly type: "decide"; readonly outcome: Outcome }
   /** Requests participants that are `prepared` to enter the next state. */
   | { readonly type: "preCommit" | "preAbort"; readonly to: readonly NodeId[] }
   | { readonly type: "wait" };
 
-const WAIT: Move = { type: "wait" };
+const WAIT: NextStep = { type: "wait" };
 
 /**
  * The termination protocol of Skeen (1981). If any participant is pre-committed, all become pre-committed and then
@@ -24,7 +24,7 @@ const WAIT: Move = { type: "wait" };
  * crashed, because a participant in another partition may decide differently.
  * @param isComplete - All participants have answered, or the others are assumed to have crashed.
  */
-export function skeenMove(states: States, isComplete: boolean): Move {
+export function skeenStep(states: States, isComplete: boolean): NextStep {
   if (!isComplete || states.size === 0) return WAIT;
   const prepared = nodesIn(states, "prepared");
   if (prepared.length === states.size) return { type: "decide", outcome: "aborted" };
@@ -40,7 +40,7 @@ export function skeenMove(states: States, isComplete: boolean): Move {
  * @param participants - The number of participants.
  * @param isComplete - All participants have answered, or the leader no longer waits for the others.
  */
-export function quorumMove(states: States, participants: number, isComplete: boolean): Move {
+export function quorumStep(states: States, participants: number, isComplete: boolean): NextStep {
   const commitQuorum = Math.floor(participants / 2) + 1;
   const abortQuorum = participants - commitQuorum + 1;
   const preCommitted = nodesIn(states, "preCommitted").length;

@@ -15,9 +15,9 @@ import type { Outcome, TxId } from "./outcome.ts";
 import { type Branch, CommitNode, type Ctx, isPending, type Parties } from "./commit-node.ts";
 import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 import type { Message, PendingState, Record, Timer } from "./messages.ts";
-import type { Poll } from "./poll.ts";
+import type { Tally } from "./tally.ts";
 import { parseTxId } from "./tx-id.ts";
-import { type Move, quorumMove, skeenMove, type States } from "./termination.ts";
+import { type NextStep, quorumStep, skeenStep, type States } from "./termination.ts";
 
 export interface ThreePhaseConfig extends CommitConfig {
   /**
@@ -85,7 +85,7 @@ export class ThreePhaseCommit extends CommitNode {
    * Starts phase 2 by asking all participants to pre-commit. It logs a `phaseTwo` record first. So if a restarted
    * coordinator finds no such record, it knows that it never sent these requests (commit-T6).
    */
-  protected onAllPrepared(ctx: Ctx, tx: TxId, { participants }: Poll): void {
+  protected onAllPrepared(ctx: Ctx, tx: TxId, { participants }: Tally): void {
     this.phaseTwo.set(tx, participants);
     this.write(ctx, { type: "phaseTwo", tx, participants });
     this.lead(ctx, tx, participants);
@@ -149,21 +149,21 @@ export class ThreePhaseCommit extends CommitNode {
   /** Takes the termination protocol's next step. Returns false if the known states allow no step yet. */
   private advance(ctx: Ctx, tx: TxId, lead: Lead, isComplete: boolean): boolean {
     const { participants, states } = lead;
-    const move = this.nextMove(states, participants.length, isComplete);
-    if (move.type === "wait") return false;
-    if (move.type === "decide") {
-      this.decide(ctx, tx, move.outcome, { participants, bound: participants });
+    const step = this.nextStep(states, participants.length, isComplete);
+    if (step.type === "wait") return false;
+    if (step.type === "decide") {
+      this.decide(ctx, tx, step.outcome, { participants, toNotify: participants });
       return true;
     }
-    for (const node of move.to) {
+    for (const node of step.to) {
       states.delete(node);
-      ctx.send(node, { type: move.type, tx });
+      ctx.send(node, { type: step.type, tx });
     }
     return true;
   }
 
-  protected nextMove(states: States, participants: number, isComplete: boolean): Move {
-    return this.quorum ? quorumMove(states, participants, isComplete) : skeenMove(states, isComplete);
+  protected nextStep(states: States, participants: number, isComplete: boolean): NextStep {
+    return this.quorum ? quorumStep(states, participants, isComplete) : skeenStep(states, isComplete);
   }
 
   /** Phase 3: stops leading, then records and announces the outcome. */
@@ -181,7 +181,7 @@ export class ThreePhaseCommit extends CommitNode {
     if (lead === undefined || this.branches.has(tx)) super.onDecide(ctx, from, tx, outcome);
     if (lead === undefined) return;
     const { participants } = lead;
-    this.decide(ctx, tx, outcome, { participants, bound: participants });
+    this.decide(ctx, tx, outcome, { participants, toNotify: participants });
   }
 
   // The participant.
@@ -204,7 +204,7 @@ export class ThreePhaseCommit extends CommitNode {
     if (this.announcements.get(tx) === undefined) {
       const fate = branch === undefined ? this.ended.fateOf(tx) : undefined;
       if (parseTxId(tx)!.coordinator === ctx.self) {
-        const isUndecided = this.polls.has(tx) || this.phaseTwo.has(tx);
+        const isUndecided = this.tallies.has(tx) || this.phaseTwo.has(tx);
         if (!isUndecided) return ctx.send(from, { type: "decide", tx, outcome: "aborted" });
         if (branch === undefined && fate === undefined) return;
       }

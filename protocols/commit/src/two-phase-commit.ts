@@ -21,7 +21,7 @@ import type { Outcome, TxId } from "./outcome.ts";
 import { type Branch, CommitNode, type Ctx } from "./commit-node.ts";
 import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 import type { Record } from "./messages.ts";
-import type { Poll } from "./poll.ts";
+import type { Tally } from "./tally.ts";
 import { parseTxId } from "./tx-id.ts";
 
 /**
@@ -71,15 +71,15 @@ export class TwoPhaseCommit extends CommitNode {
    * Under presumed commit, logs the participants before asking for votes. A restarted coordinator needs that record to
    * abort the transaction, which it would otherwise presume committed.
    */
-  protected override beginVoting(ctx: Ctx, tx: TxId, poll: Poll): void {
+  protected override beginVoting(ctx: Ctx, tx: TxId, tally: Tally): void {
     if (this.presumption === "commit") {
-      this.write(ctx, { type: "collecting", tx, participants: poll.participants });
+      this.write(ctx, { type: "collecting", tx, participants: tally.participants });
     }
-    super.beginVoting(ctx, tx, poll);
+    super.beginVoting(ctx, tx, tally);
   }
 
-  protected onAllPrepared(ctx: Ctx, tx: TxId, poll: Poll): void {
-    this.decide(ctx, tx, "committed", poll);
+  protected onAllPrepared(ctx: Ctx, tx: TxId, tally: Tally): void {
+    this.decide(ctx, tx, "committed", tally);
   }
 
   protected override isAcknowledged(outcome: Outcome): boolean {
@@ -97,7 +97,7 @@ export class TwoPhaseCommit extends CommitNode {
   /** The coordinator answers with the recorded outcome, or else with the presumed one (commit-C3). */
   protected override onInquire(ctx: Ctx, from: NodeId, tx: TxId): void {
     if (parseTxId(tx)!.coordinator !== ctx.self) return super.onInquire(ctx, from, tx);
-    if (this.polls.has(tx)) return; // The transaction is still undecided. The participant will ask again.
+    if (this.tallies.has(tx)) return; // The transaction is still undecided. The participant will ask again.
     const presumed = this.presumption === "commit" ? "committed" : "aborted";
     const outcome = this.announcements.get(tx)?.outcome ?? presumed;
     ctx.send(from, { type: "decide", tx, outcome });
@@ -134,8 +134,8 @@ export class TwoPhaseCommit extends CommitNode {
   }
 
   protected override image(): readonly Record[] {
-    const polls = this.presumption === "commit" ? [...this.polls] : [];
-    const collecting = polls.map(([tx, { participants }]): Record => {
+    const tallies = this.presumption === "commit" ? [...this.tallies] : [];
+    const collecting = tallies.map(([tx, { participants }]): Record => {
       return { type: "collecting", tx, participants };
     });
     return [...super.image(), ...collecting];

@@ -2,14 +2,14 @@
 
 import type { TxId } from "@quorate/commit";
 import {
-  forgetLosses,
+  forgetHeuristics,
   inspectAtDecider,
   inspectDatabases,
   type Listing,
   parseTxId,
   resolveAtDatabases,
   type TxView,
-  withLosses,
+  withHeuristics,
 } from "@quorate/commit/ledger";
 import { messageOf } from "@quorate/kernel";
 
@@ -58,7 +58,7 @@ export class Administration {
         // before `check`, which would create the tables.
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
-        listing = await perform(withLosses(listing, ledger, systemTimers, participants));
+        listing = await perform(withHeuristics(listing, ledger, systemTimers, participants));
       } catch (error) {
         listing = { ...listing, problems: { ...listing.problems, [name]: messageOf(error) } };
       }
@@ -87,7 +87,7 @@ export class Administration {
    */
   async acknowledge(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
-    if (await perform(forgetLosses(this.participants, tx, systemTimers))) return this.show(tx);
+    if (await perform(forgetHeuristics(this.participants, tx, systemTimers))) return this.show(tx);
     throw new Error(`${tx} needs no attention, or a participant does not answer`);
   }
 

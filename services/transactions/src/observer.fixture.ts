@@ -15,7 +15,7 @@ import {
   RECOVERY_DEFAULTS,
   type Resources,
   txIdOf,
-  withLosses,
+  withHeuristics,
 } from "@quorate/commit/ledger";
 import { messageOf } from "@quorate/kernel";
 
@@ -70,7 +70,7 @@ export class Observer {
   /** Lists the branches that are still prepared, and those that a database has lost although {@link commit} had committed them. */
   async list(): Promise<Listing> {
     const listing = await perform(inspectDatabases(this.participants, backgroundTimers));
-    return perform(withLosses(listing, LEDGER, backgroundTimers, this.participants));
+    return perform(withHeuristics(listing, LEDGER, backgroundTimers, this.participants));
   }
 
   /** Forgets the decisions, so that a loss that a test has caused is not listed in the next one. */

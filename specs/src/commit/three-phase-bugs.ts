@@ -5,14 +5,14 @@
 
 import {
   type CommitVocabulary,
-  type Move,
+  type NextStep,
   type PendingState,
-  quorumMove,
+  quorumStep,
   type States,
   ThreePhaseCommit,
   type ThreePhaseConfig,
   type TxId,
-  type Poll,
+  type Tally,
 } from "@quorate/commit";
 import type { Context, NodeId } from "@quorate/kernel";
 import { EagerSends } from "@quorate/lab";
@@ -22,8 +22,8 @@ import { type Planted, planted } from "../log/planted.ts";
 type Ctx = Context<CommitVocabulary>;
 
 class CommitsInTwoPhases extends ThreePhaseCommit {
-  protected override onAllPrepared(ctx: Ctx, tx: TxId, poll: Poll): void {
-    this.decide(ctx, tx, "committed", poll);
+  protected override onAllPrepared(ctx: Ctx, tx: TxId, tally: Tally): void {
+    this.decide(ctx, tx, "committed", tally);
   }
 }
 
@@ -44,8 +44,8 @@ class ReportsBeforeDurable extends ThreePhaseCommit {
 }
 
 class DisjointQuorums extends ThreePhaseCommit {
-  protected override nextMove(states: States, participants: number, isComplete: boolean): Move {
-    return quorumMove(states, Math.max(1, participants - 1), isComplete);
+  protected override nextStep(states: States, participants: number, isComplete: boolean): NextStep {
+    return quorumStep(states, Math.max(1, participants - 1), isComplete);
   }
 }
 

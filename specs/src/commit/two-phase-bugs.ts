@@ -47,7 +47,7 @@ class DecidesInDoubt extends TwoPhaseCommit {
 
 class MissingVoteIsYes extends TwoPhaseCommit {
   protected override onVotesTimeout(ctx: Ctx, tx: TxId): void {
-    this.decide(ctx, tx, "committed", this.polls.get(tx)!);
+    this.decide(ctx, tx, "committed", this.tallies.get(tx)!);
   }
 }
 

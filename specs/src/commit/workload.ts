@@ -54,7 +54,7 @@ export class CommitWorkload implements Workload<SiteVocabulary, Site> {
 
   /** Returns the coordinators of undecided transactions, as targets for faults. */
   leaders(): readonly NodeId[] {
-    return this.sites.filter((node) => (this.simulation.process(node)?.part.polls.size ?? 0) > 0);
+    return this.sites.filter((node) => (this.simulation.process(node)?.part.tallies.size ?? 0) > 0);
   }
 
   /** Checks the transactions that were undecided when the faults stopped. Later ones may still be in progress. */
@@ -66,10 +66,10 @@ export class CommitWorkload implements Workload<SiteVocabulary, Site> {
   }
 
   private undecidedAt(node: NodeId): readonly { readonly tx: TxId; readonly text: string }[] {
-    const { inDoubt, polls } = this.simulation.process(node)!.part;
+    const { inDoubt, tallies } = this.simulation.process(node)!.part;
     return [
       ...[...inDoubt.keys()].map((tx) => ({ tx, text: `${node} is in doubt about ${tx}` })),
-      ...[...polls.keys()].map((tx) => ({ tx, text: `${node} has not decided ${tx}` })),
+      ...[...tallies.keys()].map((tx) => ({ tx, text: `${node} has not decided ${tx}` })),
     ];
   }
 }

@@ -17,7 +17,7 @@ export interface ReplicaMutant {
 }
 
 /**
- * Planted bug: does not count its restarts (incarnations). Batches from before and after a restart therefore get the same
+ * Planted bug: does not begin a new incarnation when it restarts. Batches from before and after a restart therefore get the same
  * numbers.
  */
 class RepeatsItsIncarnation extends Replica<RaftVocabulary, number> {

@@ -9,7 +9,7 @@ import { RECOVERY_DEFAULTS } from "./recovery/options.ts";
 import type { Resource, ResourceBranch } from "./resource.ts";
 import { Future, start } from "./task.ts";
 
-test("the deciding branch takes its claim only if the prepares are slow", () => {
+test("the deciding branch takes its claim (an advisory lock) only if the prepares are slow", () => {
   const claimsAfter = (prepareMs: number): number => {
     const instance = new TestInstance();
     const prepared = new Future<void>();
@@ -44,7 +44,7 @@ test("the last database commits first, and each of the others only when the one 
   }
 });
 
-test("recovery refuses a transaction without a claim only once two polls have seen its branch", () => {
+test("recovery aborts a transaction without a claim only once two polls have seen its branch", () => {
   const instance = new TestInstance();
   const tx = branchId(txIdOf({ ledger: "ledger001", deadlineMs: instance.wallMs() + 60_000 }, "1"), "orders");
   let refusals = 0;

@@ -22,7 +22,7 @@ function decidedAt(orders: Partial<Resource>, timeoutMs: number) {
   };
 }
 
-test("a missing row means an abort only for as long as the database keeps rows", () => {
+test("a missing marker row means an abort only while the database would still keep that row", () => {
   const outcomes = [HOUR_MS, DAY_MS].map((ageMs) => {
     const { instance, participants, tx } = decidedAt({}, -ageMs);
     return resultNow(start(outcomeAt(participants, tx, instance)));
@@ -30,7 +30,7 @@ test("a missing row means an abort only for as long as the database keeps rows",
   assert.deepEqual(outcomes, ["aborted", undefined]);
 });
 
-test("a visible commit is not the outcome until a write has reached the replica", () => {
+test("a visible marker row counts as a commit only once the synchronous replica has it", () => {
   const restarted: Partial<Resource> = {
     committed: (txs) => Future.of(new Set(txs)),
     decide: () => failure("no replica"),
@@ -41,7 +41,7 @@ test("a visible commit is not the outcome until a write has reached the replica"
   }
 });
 
-test("a missing row is no abort if a day has passed during the request", () => {
+test("a missing marker row does not count as an abort if it may have expired during the request", () => {
   const answer = new Future<Outcome>();
   const { instance, participants, tx } = decidedAt({ decide: () => answer }, -1);
   const ofRecovery = start(outcomeAt(participants, tx, instance));

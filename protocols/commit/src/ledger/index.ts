@@ -2,7 +2,7 @@ export { type Attempt, Commit, type CommitDriver, type Ending, nameAt } from "./
 export { outcomeAt, resolveOutcome } from "./decider.ts";
 export { inspectDatabases, resolveAtDatabases } from "./inspection/database-inspection.ts";
 export { inspectAtDecider } from "./inspection/decider-inspection.ts";
-export { forgetLosses, withLosses } from "./inspection/decider-losses.ts";
+export { forgetHeuristics, withHeuristics } from "./inspection/heuristic-outcomes.ts";
 export type { Listing, TxView } from "./inspection/views.ts";
 export {
   branchId,

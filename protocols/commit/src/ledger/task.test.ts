@@ -5,7 +5,7 @@ import { failure, resultNow, TestInstance } from "./instance.fixture.ts";
 import { Future, start, type Task, together, wait } from "./task.ts";
 import { Timeout, withDeadline } from "./timers.ts";
 
-test("a task passes many replies that are ready without a deep stack", () => {
+test("a task that waits for many already resolved replies does not overflow the stack", () => {
   const count = function* (): Task<number> {
     let sum = 0;
     for (let i = 0; i < 50_000; i++) sum += yield* wait(Future.of(1));

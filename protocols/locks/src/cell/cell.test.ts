@@ -69,7 +69,7 @@ class TestCell {
   }
 }
 
-test("a cell does what a simple model does", () => {
+test("a cell gives the same results as a simple reference model", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Random(seed);
     const cell = new TestCell();
@@ -173,7 +173,7 @@ test("a sequencer is valid as long as its lock is held", () => {
   assert.equal(cell.code(cell.set("b", 2, "with another lock")), "staleSequencer");
 });
 
-test("a lost holder's lock is delayed, also if its file is ephemeral", () => {
+test("the lock-delay applies when a holder's session expires, also to an ephemeral file", () => {
   const cell = new TestCell("a", "b");
   cell.open("a", 1, "/x", { lockDelayMs: 500, isEphemeral: true });
   cell.acquire("a", 1);
@@ -188,7 +188,7 @@ test("a lost holder's lock is delayed, also if its file is ephemeral", () => {
   assert.equal(cell.cell.files.get("/x"), undefined);
 });
 
-test("a handle does not survive its file, whatever follows under the same name", () => {
+test("a handle stays invalid after its file is deleted, even if the file is created again", () => {
   const cell = new TestCell("a", "b");
   cell.open("a", 1, "/x");
   cell.open("b", 1, "/x");
@@ -253,7 +253,7 @@ test("files have a maximum size, and directories no contents", () => {
   assert.equal(cell.code(cell.open("a", 3, "/d/../x")), "badRequest");
 });
 
-test("events reach the handles that want them, once a master listens", () => {
+test("events are recorded for subscribed handles, but only once a master collects them", () => {
   const cell = new TestCell("a", "b");
   const { events } = cell.cell;
   cell.open("a", 1, "/d", { isDirectory: true });

@@ -31,10 +31,10 @@ import { type CellResult, DONE, type Refused, refused, resultCodec } from "./res
 
 /** Maximum size of a file in bytes. */
 export const FILE_BYTES = 262_144;
-const MOST_FILES = 1_000_000;
-const MOST_SESSIONS = 200_000;
+const MAX_FILES = 1_000_000;
+const MAX_SESSIONS = 200_000;
 /** Maximum number of open handles per session. */
-const MOST_HANDLES = 10_000;
+const MAX_HANDLES = 10_000;
 /** Approximate memory of a session, here and in the master. */
 const SESSION_BYTES = 1000;
 
@@ -109,7 +109,7 @@ export class Cell implements StateMachine<CellResult> {
   // Sessions.
 
   private begin(session: string): CellResult {
-    if (this.sessions.size >= MOST_SESSIONS) return refused("quota", "there are too many sessions");
+    if (this.sessions.size >= MAX_SESSIONS) return refused("quota", "there are too many sessions");
     this.sessions.set(session, { session, number: this.revision });
     return DONE;
   }
@@ -163,8 +163,8 @@ export class Cell implements StateMachine<CellResult> {
       return refused("badRequest", `handle ${number} is already open`);
     }
     if (!isPath(path)) return refused("badRequest", `${path} is not a path such as /a/b`);
-    if (this.handles.countOf(session) >= MOST_HANDLES) {
-      return refused("quota", `a session can have at most ${MOST_HANDLES} handles`);
+    if (this.handles.countOf(session) >= MAX_HANDLES) {
+      return refused("quota", `a session can have at most ${MAX_HANDLES} handles`);
     }
     const found = this.files.get(path);
     if (found === undefined && create === "never") return refused("notFound", `${path} does not exist`);
@@ -187,7 +187,7 @@ export class Cell implements StateMachine<CellResult> {
     const { path, isDirectory, isEphemeral, contents, principals } = op;
     if (isDirectory && contents.length > 0) return refused("badRequest", "a directory cannot have contents");
     if (contents.length > FILE_BYTES) return tooLarge();
-    if (this.files.size >= MOST_FILES) return refused("quota", "the cell has too many files");
+    if (this.files.size >= MAX_FILES) return refused("quota", "the cell has too many files");
     const missing: string[] = [];
     let directory = parentOf(path);
     for (; !this.files.get(directory); directory = parentOf(directory)) missing.unshift(directory);

@@ -11,7 +11,7 @@ import type { Answer } from "../master/calls.ts";
 export type CachedFile = Extract<Answer, { readonly type: "file" }>;
 
 /** The least recently used files are dropped beyond this number. */
-const MOST_FILES = 10_000;
+const MAX_FILES = 10_000;
 
 export class FileCache {
   readonly files: Map<string, CachedFile> = new Map();
@@ -46,7 +46,7 @@ export class FileCache {
     this.requests.delete(request);
     if (path === undefined || file?.isCacheable !== true) return;
     this.files.set(path, file);
-    if (this.files.size <= MOST_FILES) return;
+    if (this.files.size <= MAX_FILES) return;
     const [oldest = ""] = this.files.keys();
     this.files.delete(oldest);
   }

@@ -3,7 +3,7 @@
 import { MultiMap } from "@quorate/kernel";
 
 /** Maximum number of files that one session may cache, including cached "does not exist" answers. */
-const MOST_PATHS = 100_000;
+const MAX_PATHS = 100_000;
 
 export class CachedFiles {
   /** For each path, the sessions that may have it cached. `paths` is the reverse index. */
@@ -23,7 +23,7 @@ export class CachedFiles {
   /** Registers that a session reads a file. Returns whether the session may cache it. */
   read(path: string, session: string): boolean {
     const known = this.paths.get(session);
-    if (this.isChanging(path) || (known.size >= MOST_PATHS && !known.has(path))) return false;
+    if (this.isChanging(path) || (known.size >= MAX_PATHS && !known.has(path))) return false;
     this.readers.add(path, session);
     this.paths.add(session, path);
     return true;
@@ -35,7 +35,7 @@ export class CachedFiles {
    */
   *excessOf(session: string): IterableIterator<string> {
     const known = this.paths.get(session);
-    let left = known.size < MOST_PATHS ? 0 : MOST_PATHS / 100;
+    let left = known.size < MAX_PATHS ? 0 : MAX_PATHS / 100;
     for (const path of known) {
       if (left-- === 0) return;
       yield path;

@@ -73,9 +73,9 @@ export class CellServer {
     this.master?.onGone(call);
   }
 
-  /** Answers the KeepAlives among `calls` without further waiting. See {@link Master.hasten}. */
-  hasten(step: Step, calls: readonly number[]): void {
-    this.master?.hasten(step, calls);
+  /** Answers the KeepAlives among `calls` without further waiting. See {@link Master.answerNow}. */
+  answerNow(step: Step, calls: readonly number[]): void {
+    this.master?.answerNow(step, calls);
   }
 
   onConfirmed(step: Step, id: number, isReadable: boolean): void {

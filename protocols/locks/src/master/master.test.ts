@@ -127,7 +127,7 @@ test("the lease of a client with a slow connection and the fastest clock lasts u
   }
 });
 
-test("an ACL changes after clients have dropped the file", () => {
+test("an ACL changes only after clients have dropped the file from their caches", () => {
   const master = new TestMaster("a", "b");
   master.open(1, "/x");
   master.cache("b", "/x");
@@ -139,7 +139,7 @@ test("an ACL changes after clients have dropped the file", () => {
   assert.equal(master.answers.get(change)?.type, "written");
 });
 
-test("an ephemeral directory disappears after clients have dropped it", () => {
+test("an ephemeral directory is deleted only after clients have dropped it from their caches", () => {
   const master = new TestMaster("a", "b");
   master.open(1, "/d", { isDirectory: true, isEphemeral: true });
   master.open(2, "/d/x", { isEphemeral: true });
@@ -181,7 +181,7 @@ test("a client that repeats its wait for a lock does not delay the answers to ot
   assert.equal(master.answers.get(second)?.type, "waiting");
 });
 
-test("one question to the log renews the leases of all sessions that are due", () => {
+test("one read barrier renews the leases of all sessions that are due", () => {
   const master = new TestMaster("a", "b", "c");
   const calls = ["a", "b", "c"].map((session) => master.send(keepAlive(session, 0)));
   master.now = SESSION_DEFAULTS.holdMs;
@@ -203,7 +203,7 @@ test("each session expires when its own lease is over", () => {
   assert.deepEqual(left, ["a b", "b", "b", ""]);
 });
 
-test("a session that has expired opens no files while caches delay its end", () => {
+test("an expired session opens no files while its end waits for cache invalidations", () => {
   const master = new TestMaster("a", "b");
   master.open(1, "/s/1", { isEphemeral: true });
   master.cache("b", "/s/1");
@@ -228,7 +228,7 @@ test("an ephemeral file is not cached if its session ended while it was opened",
   assert.ok(answer?.type === "file" && answer.stat !== undefined && !answer.isCacheable);
 });
 
-test("a client that writes a file before it has opened it waits for the caches of others", () => {
+test("a write through a handle whose open is still pending waits for the invalidation of other clients' caches", () => {
   const master = new TestMaster("a", "b");
   master.open(1, "/x");
   master.cache("b", "/x");

@@ -33,7 +33,7 @@ import { view } from "./views.ts";
 const EXPIRED = refused("expired", "the session has ended");
 const NOT_MASTER: Answer = { type: "notMaster" };
 /** Maximum number of expired sessions to end with a single log command. */
-const ENDED = 500;
+const MAX_ENDED_AT_ONCE = 500;
 
 /**
  * An operation that waits for the log: a read or a lease renewal that needs confirmation, or a change that is being
@@ -133,7 +133,7 @@ export class Master {
   }
 
   /** Answers the KeepAlives among `calls` now instead of holding them, because a proxy is waiting for their answers. */
-  hasten(step: Step, calls: readonly number[]): void {
+  answerNow(step: Step, calls: readonly number[]): void {
     this.confirmLeases(
       step,
       calls.flatMap((call) => this.keepAlives.get(call) ?? []),
@@ -264,7 +264,7 @@ export class Master {
       return step.answer(call, { type: "failover", epoch: this.epoch });
     }
     // A client's first KeepAlive after a failover is answered at once, because little may be left of its old lease.
-    const isFirst = this.followed(step, session);
+    const isFirst = this.endFailover(step, session);
     for (const path of lease.acknowledge(step.now, seen)) this.cached.dropped(path, session);
     this.release(step, session, seen);
     if (lease.keepAlive !== undefined) {
@@ -320,9 +320,9 @@ export class Master {
       if (end > step.now) continue;
       // The lease has expired at the client too, so it no longer reads from its cache, and changes need not wait for
       // it.
-      this.followed(step, session);
+      this.endFailover(step, session);
       this.release(step, session, Infinity);
-      if (!isEnding && over.length < ENDED) over.push(session);
+      if (!isEnding && over.length < MAX_ENDED_AT_ONCE) over.push(session);
     }
     if (over.length === 0) return;
     this.change(step, undefined, { type: "end", sessions: over, isAbnormal: true });
@@ -355,7 +355,7 @@ export class Master {
         if (call !== undefined) this.keepAlives.delete(call);
         step.answer(call, EXPIRED);
         this.leases.delete(session);
-        this.followed(step, session);
+        this.endFailover(step, session);
         this.cached.forget(session);
         return this.release(step, session, Infinity);
       }
@@ -375,7 +375,7 @@ export class Master {
    * emptied its cache or lost its lease. Once that holds for all such sessions, the postponed changes proceed. Returns
    * false for any other session.
    */
-  private followed(step: Step, session: string): boolean {
+  private endFailover(step: Step, session: string): boolean {
     if (!this.inherited.delete(session)) return false;
     if (this.inherited.size > 0) return true;
     const { postponed } = this;
@@ -388,7 +388,7 @@ export class Master {
     if (op.type === "end") {
       for (const session of op.sessions) {
         this.setEnding(session, true);
-        this.followed(step, session);
+        this.endFailover(step, session);
       }
     }
     if (op.type === "open" && this.leases.get(op.session)?.isEnding === true) {

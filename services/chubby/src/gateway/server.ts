@@ -175,7 +175,7 @@ export class ChubbyServer {
       return new Promise<Answer>((resolve) => this.ask(call, caller, resolve, ids[i]));
     });
     if (pending.length > 0) await Promise.race(pending);
-    this.run((step) => this.server.hasten(step, ids));
+    this.run((step) => this.server.answerNow(step, ids));
     const answers = await Promise.all(pending);
     // If this node is no longer the master, refuse the batch as a whole, so that the proxy retries it at the next
     // master. The proxy would just pass individual refusals on to its clients.

@@ -20,8 +20,8 @@ export interface CommitView {
 }
 
 /** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
-export function viewOf({ polls, branches }: CommitNode, before: CommitView | undefined): CommitView {
-  const undecided = [...polls.keys()];
+export function viewOf({ tallies, branches }: CommitNode, before: CommitView | undefined): CommitView {
+  const undecided = [...tallies.keys()];
   const doubts = [...branches].flatMap(([tx, { state, participants }]) => {
     const isPending = state === "prepared" || state === "preCommitted" || state === "preAborted";
     return isPending ? [{ tx, state, participants }] : [];

@@ -84,7 +84,7 @@ test("all old marker rows are removed", () => {
   assert.equal(rows.size, 0);
 });
 
-test("a database keeps an old decision until a prepared branch has followed it", () => {
+test("a database keeps an old decision until it has been applied to the branch that is still prepared", () => {
   const instance = new TestInstance();
   const [orders, stock] = [deciding(), following(instance.newTx("1", -2 * DAY_MS))];
   const databases = { orders: { ...orders, committed: () => new Future<never>() } as Partial<Resource>, stock };
@@ -95,7 +95,7 @@ test("a database keeps an old decision until a prepared branch has followed it",
   assert.deepEqual([stock.prepared.size, orders.sweeps > 0], [0, true]);
 });
 
-test("after a suspension, decisions are kept until each participant has listed its branches again", () => {
+test("after the machine was suspended, decisions are kept until each participant has listed its branches again", () => {
   const [instance, orders] = [new TestInstance(), deciding()];
   const stock: Partial<Resource> = {};
   instance.recover({ orders, stock });

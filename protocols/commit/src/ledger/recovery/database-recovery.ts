@@ -30,14 +30,14 @@ export interface ParticipantHealth {
 }
 
 /** The in-doubt branches at one participant. When a poller is replaced, its successor takes over this record. */
-interface Doubts {
+interface InDoubtBranches {
   /** For each branch in doubt, the earliest time at which it is known to have been prepared. */
   sinceMs: ReadonlyMap<TxId, number>;
   readonly undecidable: UndecidableBranches;
 }
 
 export class DatabaseRecovery {
-  private readonly doubts = new Map<string, Doubts>();
+  private readonly doubts = new Map<string, InDoubtBranches>();
   private readonly options: RecoveryOptions;
   private readonly schedule: PollSchedule;
 
@@ -88,12 +88,12 @@ export class DatabaseRecovery {
 
 class DatabasePoller implements ParticipantPoller {
   private listing: PreparedList | undefined;
-  private readonly doubts: Doubts;
+  private readonly doubts: InDoubtBranches;
   private readonly deciders: DeciderQueries;
   private readonly name: string;
   private readonly options: RecoveryOptions;
 
-  constructor(name: string, options: RecoveryOptions, doubts: Doubts) {
+  constructor(name: string, options: RecoveryOptions, doubts: InDoubtBranches) {
     this.doubts = doubts;
     this.deciders = new DeciderQueries(doubts.undecidable);
     this.name = name;

@@ -27,7 +27,7 @@ export class DeciderQueries {
   /** Outcomes that have arrived, but that `outcomes` has not returned yet. */
   private received = new Map<TxId, Outcome>();
   /** Transactions whose deciding database was not among the participants when we last looked. */
-  private readonly strangers = new Set<TxId>();
+  private readonly withoutDecider = new Set<TxId>();
   private readonly undecidable: UndecidableBranches;
 
   constructor(undecidable: UndecidableBranches) {
@@ -41,7 +41,7 @@ export class DeciderQueries {
    */
   *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { timers } = options;
-    for (const tx of this.strangers) if (!txs.includes(tx)) this.strangers.delete(tx);
+    for (const tx of this.withoutDecider) if (!txs.includes(tx)) this.withoutDecider.delete(tx);
     const open = txs.filter((tx) => !this.received.has(tx));
     const deciders = new Set(open.map((tx) => parseTxId(tx)!.decider!));
     const queries = Array.from(deciders, (decider) => this.query(options, decider, open));
@@ -76,8 +76,8 @@ export class DeciderQueries {
     const decider = yield* wait(participants.get(name, ledger));
     if (decider === undefined) {
       // Another application may share the participant and be about to finish this branch, so wait for one more poll.
-      if (isLate || this.strangers.has(tx)) this.undecidable.report(tx, unknownDecider(name));
-      return void this.strangers.add(tx);
+      if (isLate || this.withoutDecider.has(tx)) this.undecidable.report(tx, unknownDecider(name));
+      return void this.withoutDecider.add(tx);
     }
     // Once the deciding session has ended, the client can no longer commit. Waiting for the deadline would only keep
     // the other branches' locks for longer.

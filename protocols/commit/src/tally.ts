@@ -4,7 +4,7 @@ import type { NodeId, RequestId } from "@quorate/kernel";
 
 import type { Vote } from "./outcome.ts";
 
-export class Poll {
+export class Tally {
   /** The client's request. Its response is the outcome. */
   readonly request: RequestId;
   readonly participants: readonly NodeId[];
@@ -26,7 +26,7 @@ export class Poll {
   }
 
   /** Participants that have to receive the outcome. */
-  get bound(): readonly NodeId[] {
+  get toNotify(): readonly NodeId[] {
     return this.participants.filter((node) => !this.left.has(node));
   }
 }

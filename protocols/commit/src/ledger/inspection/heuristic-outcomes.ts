@@ -1,5 +1,5 @@
 /**
- * Finds _losses_ (heuristic outcomes) for administrators: branches that ended differently than their deciding database
+ * Finds _heuristic outcomes_ (as XA calls them) for administrators: branches that ended differently than their deciding database
  * decided. Each database's latest marker rows are compared with the
  * participants that they name:
  *
@@ -7,7 +7,7 @@
  *   committed.
  * - A committed branch's row names the deciding database. That database must have committed.
  *
- * The marker row is the only record of a loss, so acknowledging the loss removes the row.
+ * The marker row is the only record of a heuristic outcome, so acknowledging one removes the row.
  */
 
 import { messageOf } from "@quorate/kernel";
@@ -20,7 +20,7 @@ import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./views.ts";
 
 /** A heuristic outcome: a branch that has ended differently from what the deciding database decided. */
-interface Loss {
+interface Heuristic {
   readonly tx: TxId;
   readonly state: "committed" | "aborted";
   readonly participant: string;
@@ -41,7 +41,7 @@ const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
  * Adds heuristic outcomes (branches that ended against the decision) to a listing of transactions. Participants that
  * did not answer when the listing was made are skipped.
  */
-export function* withLosses(listing: Listing, ledger: string, timers: Timers, participants: Resources): Task<Listing> {
+export function* withHeuristics(listing: Listing, ledger: string, timers: Timers, participants: Resources): Task<Listing> {
   const problems = { ...listing.problems };
   const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
   const read = function* <T>(name: string, query: (at: Resource) => Task<readonly T[]>): Task<readonly T[]> {
@@ -77,7 +77,7 @@ export function* withLosses(listing: Listing, ledger: string, timers: Timers, pa
  * this, so that it is no longer reported. Returns whether there were any.
  * @throws the participant's error
  */
-export function* forgetLosses(participants: Resources, tx: TxId, timers: Timers): Task<boolean> {
+export function* forgetHeuristics(participants: Resources, tx: TxId, timers: Timers): Task<boolean> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const { state, branches } = yield* inspectAtDecider(participants, tx, timers);
   const contrary = branches.filter((branch) => branch.state === "contrary");
@@ -95,10 +95,10 @@ export function* forgetLosses(participants: Resources, tx: TxId, timers: Timers)
  * @param markers - Rows of the database `name` that name the participant `other`.
  * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
-function* compare(name: string, markers: readonly Marker[], other: Resource, nowMs: number): Task<readonly Loss[]> {
-  // The transactions that `other` should have prepared or committed. Each maps to the loss to report if `other` turns
+function* compare(name: string, markers: readonly Marker[], other: Resource, nowMs: number): Task<readonly Heuristic[]> {
+  // The transactions that `other` should have prepared or committed. Each maps to what is reported if `other` turns
   // out to have done neither.
-  const expected = new Map<TxId, Loss>();
+  const expected = new Map<TxId, Heuristic>();
   for (const { tx: row, isDecision } of markers) {
     if (mayBeForgotten(row, nowMs)) continue;
     const { tx: id, participant } = parseBranchId(row)!;
