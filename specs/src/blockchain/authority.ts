@@ -4,11 +4,11 @@ import { authorityGenesis, authorityInvariants, ProofOfAuthority } from "@quorat
 import type { Subject } from "@quorate/lab";
 
 import { authorityBugs } from "./authority-bugs.ts";
-import type { Ledger, LedgerVocabulary } from "./ledger.ts";
+import type { SimNode, SimVocabulary } from "./sim-node.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST, REORGANISED } from "./workload.ts";
 
-export const proofOfAuthority: Subject<LedgerVocabulary, Ledger<ProofOfAuthority>> = chainSubject<ProofOfAuthority>({
+export const proofOfAuthority: Subject<SimVocabulary, SimNode<ProofOfAuthority>> = chainSubject<ProofOfAuthority>({
   name: "proof-of-authority",
   summary: "signers take turns, and the heaviest chain wins (Clique)",
   parameters: {

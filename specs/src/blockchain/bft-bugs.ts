@@ -34,7 +34,7 @@ class RepeatedBallotRules extends StakeRules {
  * Accepts every block's proof, so that nodes do not reject the blocks that `KeepsFoundersQuorum` decides with too few
  * votes.
  */
-class CredulousRules extends StakeRules {
+class AcceptsAnyProof extends StakeRules {
   override isProven(): boolean {
     return true;
   }
@@ -63,7 +63,7 @@ class ServesWithoutLimit extends ProofOfStake {
   }
 }
 
-/** Planted bug: takes the height in an answer for that of the chain. */
+/** Planted bug: trusts the height that a peer claims in its answer, without verifying the blocks. */
 class BelievesHeights extends ProofOfStake {
   protected override onBlocks(
     ctx: Context<EngineVocabulary>,
@@ -78,7 +78,7 @@ class BelievesHeights extends ProofOfStake {
 
 const RULES: Readonly<Record<string, typeof StakeRules>> = {
   "counts-repeated-ballots": RepeatedBallotRules,
-  "keeps-founders-quorum": CredulousRules,
+  "keeps-founders-quorum": AcceptsAnyProof,
 };
 
 /**

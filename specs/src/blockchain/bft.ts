@@ -8,9 +8,9 @@ import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 
 import { bftBugs, withRulesOf } from "./bft-bugs.ts";
-import { ATTACKS, ATTACKS_SUMMARY, BallotStuffer } from "./faulty-validators.ts";
+import { ATTACKS, ATTACKS_SUMMARY, VotesForIntruder } from "./faulty-validators.ts";
 import { HostileNode } from "./hostile-nodes.ts";
-import type { Ledger, LedgerVocabulary } from "./ledger.ts";
+import type { SimNode, SimVocabulary } from "./sim-node.ts";
 import type { StakeSettings } from "./settings.ts";
 import { ROUND_TIMES } from "./stake.ts";
 import { chainSubject } from "./subject.ts";
@@ -24,9 +24,9 @@ const CANDIDATES = 2;
 /** The operators change their minds about a candidate at this interval. */
 const PHASE_MS = 8_000;
 
-const BFT_ATTACKS = [...ATTACKS, (config: StakeSettings) => new BallotStuffer(config)];
+const BFT_ATTACKS = [...ATTACKS, (config: StakeSettings) => new VotesForIntruder(config)];
 
-export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject<ProofOfStake>({
+export const bft: Subject<SimVocabulary, SimNode<ProofOfStake>> = chainSubject<ProofOfStake>({
   name: "bft",
   summary: "validators agree on each block (Tendermint), and vote on who validates (Clique)",
   parameters: {

@@ -18,7 +18,7 @@ for (const subject of [proofOfAuthority, proofOfStake, proofOfWork, bft]) {
 testInvariants(chainDownload, 200);
 testPlantedBugs(chainDownload);
 
-test("bft: validators and followers agree after faults, although some followers claim anything", () => {
+test("bft: validators and followers agree after faults, although some followers are Byzantine", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const run = runOfSeed(bft, seed, { given: { followers: 5, lying: 2 } });
     assert.equal(play(bft, run).finding, undefined, encodeRun(run, bft));
@@ -42,7 +42,7 @@ for (const [subject, attack] of attacks) {
 }
 
 for (const subject of [proofOfAuthority, proofOfStake, proofOfWork] as readonly Subject[]) {
-  test(`${subject.name}: followers agree with the others after faults, although some withhold`, () => {
+  test(`${subject.name}: followers agree with the others after faults, although some withhold blocks`, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const run = runOfSeed(subject, seed, { given: { followers: 10, withholding: 3 } });
       assert.equal(play(subject, run).finding, undefined, encodeRun(run, subject));

@@ -13,7 +13,7 @@ import { decodeRun, play, type Spectator, type Subject } from "@quorate/lab";
 import { Recorder, type Sent, spaceTime } from "@quorate/lab/diagram";
 
 import { proofOfAuthority } from "./authority.ts";
-import type { LedgerMessage, LedgerVocabulary } from "./ledger.ts";
+import type { SimMessage, SimVocabulary } from "./sim-node.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
@@ -47,7 +47,7 @@ function drawBlocks(
   let head: Hash | undefined;
   const nodes = simulate(subject, text, {
     sent(from, _to, message) {
-      const given = message as LedgerMessage;
+      const given = message as SimMessage;
       if (given.type !== "block" || given.block.proposer !== from) return;
       blocks.set(hashOf(fakeCrypto, given.block), given.block);
     },
@@ -56,7 +56,7 @@ function drawBlocks(
       if (faults.length > 0) faults.push({ node, title: "restarts", at: blocks.size });
     },
     output(_node, output) {
-      ({ hash: head } = (output as LedgerVocabulary["Output"]).head);
+      ({ hash: head } = (output as SimVocabulary["Output"]).head);
     },
   });
   const proposers = new Set(Array.from(blocks.values(), ({ proposer }) => proposer));
@@ -101,13 +101,13 @@ function drawVotes(text: string, height: number): Recorder {
       steps.set(clock.steps, { node, cause, atMs: clock.now, done: new Set() });
     },
     sent(from, _to, sent) {
-      const message = sent as LedgerMessage;
+      const message = sent as SimMessage;
       if (message.type === "proposal" && message.proposal.height === height) does(from, "propose");
       if (message.type !== "votes" || message.height !== height) return;
       for (const { voter, kind } of message.votes) if (voter === from) does(from, kind);
     },
     output(node, output) {
-      if ((output as LedgerVocabulary["Output"]).head.height === height) does(node, "decide");
+      if ((output as SimVocabulary["Output"]).head.height === height) does(node, "decide");
     },
   });
   const diagram = new Recorder(nodes);

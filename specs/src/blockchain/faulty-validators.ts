@@ -14,7 +14,7 @@ type Proposal = Extract<Message, { readonly type: "proposal" }>["proposal"];
  * Equivocates: proposes one block to half of the correct validators and another to the rest, and votes for both. All
  * faulty validators cooperate.
  */
-class DividingValidator extends ProofOfStake {
+class EquivocatingValidator extends ProofOfStake {
   /** The number of faulty nodes. They are the nodes with the lowest numbers. */
   private readonly faulty: number;
 
@@ -110,7 +110,7 @@ class LyingValidator extends ProofOfStake {
 }
 
 /** A Byzantine validator that votes for an intruder in every block that it proposes. */
-export class BallotStuffer extends ProofOfStake {
+export class VotesForIntruder extends ProofOfStake {
   protected override nextSeal(): StakeSeal {
     return { ...super.nextSeal(), vote: { candidate: "intruder", authorize: true } };
   }
@@ -118,7 +118,7 @@ export class BallotStuffer extends ProofOfStake {
 
 /** The kinds of Byzantine validators. The `attack` parameter is an index into this list. */
 export const ATTACKS: readonly ((config: StakeSettings, faulty: number) => ProofOfStake)[] = [
-  (config, faulty) => new DividingValidator(config, faulty),
+  (config, faulty) => new EquivocatingValidator(config, faulty),
   (config) => new WithholdingValidator(config),
   (config) => new LyingValidator(config),
   (config) => new HostileNode(config, "mutating"),

@@ -1,3 +1,3 @@
 export { transactionsOf } from "./execution.ts";
-export type { Ledger, LedgerMessage, LedgerRequest } from "./ledger.ts";
+export type { SimNode, SimMessage, SimRequest } from "./sim-node.ts";
 export { type Payment, paymentOf } from "./payments.ts";

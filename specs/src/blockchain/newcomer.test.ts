@@ -33,7 +33,7 @@ test("a source that falls silent after a full batch does not keep a new node fro
   assert.equal(servedAfter(stopsHalfway, honest, honest), 30);
 });
 
-test("a new node does not believe one source while another may still answer", () => {
+test("a new node does not trust one source while another may still answer", () => {
   assert.equal(servedAfter(empty, silent), undefined);
   assert.equal(servedAfter(empty, stopsHalfway), undefined);
   assert.equal(servedAfter(empty, unready, silent), undefined);

@@ -32,7 +32,7 @@ class SkipsRecord extends ProofOfStake {
 }
 
 /** Planted bug: votes for every valid proposal, even if it is locked on another block. */
-class FickleValidator extends ProofOfStake {
+class IgnoresItsLock extends ProofOfStake {
   protected override isFree(): boolean {
     return true;
   }
@@ -68,7 +68,7 @@ export const stakeBugs: readonly Planted<StakeSettings, ProofOfStake>[] = [
     "a validator that has locked a block prevotes for another one only if that had a quorum in a later round (stake-S3)",
     ["stake-S3", "blockchain-F1"],
     ["partitions", "swarm"],
-    (config) => new FickleValidator(config),
+    (config) => new IgnoresItsLock(config),
   ),
   planted(
     "decides-by-majority",

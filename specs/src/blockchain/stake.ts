@@ -8,7 +8,7 @@ import type { Subject } from "@quorate/lab";
 
 import { ATTACKS, ATTACKS_SUMMARY, DoubleSigner } from "./faulty-validators.ts";
 import { PROPOSAL_BYTES } from "./hostile-nodes.ts";
-import type { Ledger, LedgerVocabulary } from "./ledger.ts";
+import type { SimNode, SimVocabulary } from "./sim-node.ts";
 import { stakeBugs } from "./stake-bugs.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
@@ -22,7 +22,7 @@ export const ROUND_TIMES: Partial<StakeConfig> = {
   proposalBytes: PROPOSAL_BYTES,
 };
 
-export const proofOfStake: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject<ProofOfStake>({
+export const proofOfStake: Subject<SimVocabulary, SimNode<ProofOfStake>> = chainSubject<ProofOfStake>({
   name: "proof-of-stake",
   summary: "validators agree on each block in two voting steps (Tendermint)",
   parameters: {

@@ -18,14 +18,14 @@ import type { Bug, Cluster, Mark, Parameters, Settings, Subject } from "@quorate
 
 import { EngineInvariant } from "./engine-invariant.ts";
 import { Execution } from "./execution.ts";
-import { Ledger, ledgerFormat, type LedgerVocabulary, type LedgerNodeSettings } from "./ledger.ts";
+import { SimNode, simFormat, type SimVocabulary, type SimNodeSettings } from "./sim-node.ts";
 import { BATCH_BLOCKS, ChainWorkload, MARKS } from "./workload.ts";
 
 /** The settings of a node that do not depend on its engine. */
 type Common = Omit<ChainConfig, "genesis" | "finalityDepth">;
 
 /** An engine with the settings of its node. */
-interface Made<E> extends Omit<LedgerNodeSettings, "peers"> {
+interface EngineSetup<E> extends Omit<SimNodeSettings, "peers"> {
   readonly engine: E;
   readonly genesis: ChainConfig["genesis"];
 }
@@ -50,7 +50,7 @@ export interface ChainProtocol<E extends Engine> {
     bug: string | undefined,
     release: number,
     follower: number,
-  ): Made<E>;
+  ): EngineSetup<E>;
   /**
    * Returns the votes on validators that the operators ask their nodes to cast at the time `nowMs`. By default, there
    * are none.
@@ -62,7 +62,7 @@ export interface ChainProtocol<E extends Engine> {
 
 export function chainSubject<E extends Engine & ObservedChain>(
   protocol: ChainProtocol<E>,
-): Subject<LedgerVocabulary, Ledger<E>> {
+): Subject<SimVocabulary, SimNode<E>> {
   const { name, summary, parameters, marks = [], bugs, invariants = () => [] } = protocol;
   return {
     name,
@@ -103,7 +103,7 @@ export function chainSubject<E extends Engine & ObservedChain>(
     },
     marks: [...MARKS, ...marks],
     bugs,
-    format: ledgerFormat,
+    format: simFormat,
     open: (settings, bug) => open(protocol, settings, bug),
   };
 }
@@ -112,7 +112,7 @@ function open<E extends Engine>(
   protocol: ChainProtocol<E>,
   settings: Settings,
   bug: string | undefined,
-): Cluster<LedgerVocabulary, Ledger<E>> {
+): Cluster<SimVocabulary, SimNode<E>> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const followers = Array.from({ length: settings["followers"]! }, (_, i) => `f${i + 1}`);
   const suspects = [...nodes.slice(0, settings["faulty"] ?? 0), ...followers.slice(0, settings["lying"] ?? 0)];
@@ -127,7 +127,7 @@ function open<E extends Engine>(
       const common = { ...commonOf(settings, peers), ...(follower < 0 && { signer: fakeSigner(self) }) };
       const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release, follower);
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
-      return new Ledger(engine, new Execution(genesis), {
+      return new SimNode(engine, new Execution(genesis), {
         peers,
         suspects,
         ...(followers.length > 0 && { contacts: follower < 0 ? [] : [...nodes], withholds }),

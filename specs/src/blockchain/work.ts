@@ -3,7 +3,7 @@
 import { type Difficulty, ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
-import type { Ledger, LedgerVocabulary } from "./ledger.ts";
+import type { SimNode, SimVocabulary } from "./sim-node.ts";
 import { chainSubject } from "./subject.ts";
 import { SelfishMiner } from "./selfish-miner.ts";
 import { workBugs } from "./work-bugs.ts";
@@ -17,7 +17,7 @@ const SPEED = 1_639;
 
 const DIFFICULTY: Difficulty = { blockMs: 2000, periodBlocks: 10, limitBits: LIMIT_BITS };
 
-export const proofOfWork: Subject<LedgerVocabulary, Ledger<ProofOfWork>> = chainSubject<ProofOfWork>({
+export const proofOfWork: Subject<SimVocabulary, SimNode<ProofOfWork>> = chainSubject<ProofOfWork>({
   name: "proof-of-work",
   summary: "miners search for nonces, and the chain with the most work wins (Nakamoto)",
   parameters: {

@@ -8,7 +8,7 @@ import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
 import { EMPTY_PAYLOAD } from "./execution.ts";
-import type { Ledger, LedgerRequest, LedgerVocabulary } from "./ledger.ts";
+import type { SimNode, SimRequest, SimVocabulary } from "./sim-node.ts";
 import { paying } from "./payments.ts";
 
 export const MARKS: readonly Mark[] = [{ name: "proposed", text: "a node proposes a block" }];
@@ -19,9 +19,9 @@ export const FINAL: Mark = { name: "final", text: "a block becomes final" };
 export const REORGANISED: Mark = { name: "reorganised", text: "the head moves to another branch" };
 
 /** Unix time at the start of each run, in seconds: the timestamp of the first block. */
-export const EPOCH_S = 1_700_000_000;
+export const GENESIS_S = 1_700_000_000;
 
-export const FIRST: First = { timestamp: EPOCH_S, payload: EMPTY_PAYLOAD };
+export const FIRST: First = { timestamp: GENESIS_S, payload: EMPTY_PAYLOAD };
 
 /** Interval at which the clock of each node is set, as NTP would do. */
 const CLOCK_MS = 2_000;
@@ -33,8 +33,8 @@ export const BATCH_BLOCKS = 4;
  */
 const SERVED = { perSecond: 24 * BATCH_BLOCKS, atOnce: 200 * BATCH_BLOCKS };
 
-export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
-  private readonly world: RunView<LedgerVocabulary, Ledger>;
+export class ChainWorkload implements Workload<SimVocabulary, SimNode> {
+  private readonly world: RunView<SimVocabulary, SimNode>;
   /** The types of notes that count as coverage points (marks). */
   private readonly marks: ReadonlySet<string>;
   private readonly clockSet: Map<NodeId, number> = new Map();
@@ -47,7 +47,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   private broken: Broken | undefined;
 
   constructor(
-    world: RunView<LedgerVocabulary, Ledger>,
+    world: RunView<SimVocabulary, SimNode>,
     marks: readonly Mark[],
     votes: () => readonly SignerVote[] = () => [],
   ) {
@@ -65,7 +65,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
     return this.broken;
   }
 
-  sent(from: NodeId, to: NodeId, message: LedgerVocabulary["Message"]): void {
+  sent(from: NodeId, to: NodeId, message: SimVocabulary["Message"]): void {
     if (message.type !== "blocks" || this.world.process(from)?.isFaulty !== false) return;
     const count = (this.served.get(`${from} ${to}`) ?? 0) + message.blocks.length;
     this.served.set(`${from} ${to}`, count);
@@ -79,7 +79,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   private setClock(node: NodeId): void {
     const { now } = this.world;
     this.clockSet.set(node, now);
-    this.world.request(node, { type: "clock", unixMs: EPOCH_S * 1000 + now });
+    this.world.request(node, { type: "clock", unixMs: GENESIS_S * 1000 + now });
     for (const vote of this.votes()) this.world.request(node, { type: "vote", ...vote });
   }
 
@@ -87,7 +87,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
     if (this.marks.has(type)) this.world.mark(type);
   }
 
-  output(node: NodeId, { finalized }: LedgerVocabulary["Output"]): void {
+  output(node: NodeId, { finalized }: SimVocabulary["Output"]): void {
     if (finalized.height > 0 && this.marks.has(FINAL.name)) this.world.mark(FINAL.name);
     const engine = this.world.process(node)?.engine;
     if (!this.marks.has("admitted") || engine === undefined) return;
@@ -99,7 +99,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   }
 
   /** Submits a transaction. If the run gives `words`, they are the coin and the payee of a payment. */
-  ask(op: number, _random: Random, _node: NodeId, words: readonly string[] = []): LedgerRequest {
+  ask(op: number, _random: Random, _node: NodeId, words: readonly string[] = []): SimRequest {
     const [coin, payee] = words;
     const isPayment = coin !== undefined && payee !== undefined;
     return { type: "submit", transaction: isPayment ? paying({ coin, payee }) : `tx${op}` };

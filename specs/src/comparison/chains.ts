@@ -5,10 +5,10 @@ import { encode } from "@quorate/kernel";
 import { settingsOf, type Subject } from "@quorate/lab";
 
 import { proofOfAuthority } from "../blockchain/authority.ts";
-import type { Ledger, LedgerVocabulary } from "../blockchain/ledger.ts";
+import type { SimNode, SimVocabulary } from "../blockchain/sim-node.ts";
 import { proofOfStake } from "../blockchain/stake.ts";
 import { proofOfWork } from "../blockchain/work.ts";
-import { EPOCH_S } from "../blockchain/workload.ts";
+import { GENESIS_S } from "../blockchain/workload.ts";
 import { type Measured, measured } from "./measured.ts";
 
 export const CHAINS: readonly Measured[] = [
@@ -20,9 +20,9 @@ export const CHAINS: readonly Measured[] = [
 function chain<E extends Engine & ObservedChain>(
   name: string,
   published: string,
-  subject: Subject<LedgerVocabulary, Ledger<E>>,
+  subject: Subject<SimVocabulary, SimNode<E>>,
 ): Measured {
-  return measured<LedgerVocabulary, Ledger<E>>({
+  return measured<SimVocabulary, SimNode<E>>({
     name,
     operation: "add a block",
     published,
@@ -34,7 +34,7 @@ function chain<E extends Engine & ObservedChain>(
     },
     prepare(simulation, members) {
       for (const member of members) {
-        simulation.request(member, { type: "clock", unixMs: EPOCH_S * 1000 });
+        simulation.request(member, { type: "clock", unixMs: GENESIS_S * 1000 });
       }
     },
     request: (number) => ({ type: "submit", transaction: `tx${number}` }),

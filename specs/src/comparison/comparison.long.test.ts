@@ -71,7 +71,7 @@ test("the pages that compare protocols have no number that is written by hand", 
   }
 });
 
-test("no page has a table of its own with figures of several protocols", () => {
+test("no page has a handwritten table with metrics of several protocols", () => {
   const names = PROTOCOLS.map(({ name }) => name.toLowerCase().replace(/^multi-| commit$/, ""));
   for (const page of PAGES) {
     for (const table of read(page)
@@ -105,7 +105,7 @@ test("a log commits in one round trip, with three messages for each follower and
 });
 
 test("only two-phase commit blocks without its coordinator", () => {
-  const blocked = COMMITS.filter(({ interruptionMs }) => interruptionMs(5) === Infinity);
+  const blocked = COMMITS.filter(({ downtimeMs }) => downtimeMs(5) === Infinity);
   assert.deepEqual(
     blocked.map(({ name }) => name),
     ["Two-phase commit"],

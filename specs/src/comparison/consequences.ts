@@ -6,7 +6,7 @@
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import type { Observer } from "@quorate/lab";
 
-import type { Contender } from "./trial.ts";
+import type { ProtocolAdapter } from "./trial.ts";
 
 /** The length of a causal chain, as the numbers of messages and disk writes that follow one another in it. */
 export interface Delays {
@@ -25,7 +25,7 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
    * operation ends.
    */
   delays: Delays | undefined;
-  private readonly contender: Contender<V, P>;
+  private readonly adapter: ProtocolAdapter<V, P>;
   /**
    * The simulator steps that the measured operation has caused, by step number. Each maps to the message and disk
    * delays between the operation's start and that step.
@@ -40,8 +40,8 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
    */
   private first: V["Note"] | undefined;
 
-  constructor(contender: Contender<V, P>) {
-    this.contender = contender;
+  constructor(adapter: ProtocolAdapter<V, P>) {
+    this.adapter = adapter;
   }
 
   /** Starts counting at the next operation that begins. */
@@ -54,14 +54,14 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
    * broadcast, which ends when it reaches the last node.
    */
   succeeded(): void {
-    if (this.contender.isBroadcast !== true) this.end();
+    if (this.adapter.isBroadcast !== true) this.end();
   }
 
   steps(_node: NodeId, kind: string, _from: NodeId, _payload: unknown, cause: number): void {
     this.step++;
     this.current = undefined;
     const before = this.reached.get(cause);
-    if (kind === "request" && this.contender.begins === undefined) this.begin();
+    if (kind === "request" && this.adapter.begins === undefined) this.begin();
     else if (before !== undefined && kind !== "timer") {
       if (kind === "sync") this.writes++;
       const messages = before.messages + (kind === "message" ? 1 : 0);
@@ -70,20 +70,20 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   }
 
   noted(_node: NodeId, note: V["Note"]): void {
-    if (!this.isAwaited || this.contender.begins?.(note) !== true) return;
+    if (!this.isAwaited || this.adapter.begins?.(note) !== true) return;
     this.first = note;
     this.begin();
   }
 
   output(_node: NodeId, output: V["Output"]): void {
-    const { contender, first } = this;
-    if (contender.isBroadcast === true && contender.arrives!(output, first)) this.end();
+    const { adapter, first } = this;
+    if (adapter.isBroadcast === true && adapter.arrives!(output, first)) this.end();
   }
 
   sent(_from: NodeId, _to: NodeId, message: V["Message"]): void {
     if (this.current === undefined) return;
     this.messages++;
-    this.bytes += this.contender.sizeOf?.(message) ?? 0;
+    this.bytes += this.adapter.sizeOf?.(message) ?? 0;
   }
 
   private begin(): void {

@@ -46,8 +46,8 @@ export function familyText({ protocols, operation }: Family): string {
     row(`a ${operation}, ${NODES} nodes`, ({ name }) => name),
     [
       row("messages", ({ cost }) => `${cost(NODES).messages}`),
-      row("latency, nearby client", ({ latency }) => milliseconds(latency(NODES).besideMs)),
-      row("latency, distant client", ({ latency }) => milliseconds(latency(NODES).awayMs)),
+      row("latency, nearby client", ({ latency }) => milliseconds(latency(NODES).nearbyMs)),
+      row("latency, distant client", ({ latency }) => milliseconds(latency(NODES).distantMs)),
       row("time to reach all nodes", ({ latency }) => milliseconds(latency(NODES).everywhereMs)),
       row("crashes tolerated", ({ toleratedCrashes }) => `${toleratedCrashes(NODES)}`),
       row("downtime after a crash", interruption),
@@ -68,8 +68,8 @@ export function familyPlots(family: Family, sizes: readonly number[]): ReadonlyM
   const latency = spreads
     ? lines((protocol, n) => protocol.latency(n).everywhereMs!)
     : [
-        ...lines((protocol, n) => protocol.latency(n).awayMs, "distant: ").map(dashed),
-        ...lines((protocol, n) => protocol.latency(n).besideMs, "nearby: "),
+        ...lines((protocol, n) => protocol.latency(n).distantMs, "distant: ").map(dashed),
+        ...lines((protocol, n) => protocol.latency(n).nearbyMs, "nearby: "),
       ];
   const timed = spreads ? "Time to all nodes" : `Latency of a ${operation}`;
   const plot = (title: string, unit: string, series: readonly Series[]) =>

@@ -55,7 +55,7 @@ const plumtree: Measured = measured<BroadcastVocabulary, Plumtree>({
   isBroadcast: true,
 });
 
-export const GOSSIP: readonly Measured[] = [{ ...swim, cost: remembered(costOfNews) }, plumtree];
+export const GOSSIP: readonly Measured[] = [{ ...swim, cost: remembered(costOfUpdate) }, plumtree];
 
 function swimNodes(members: readonly NodeId[]): (name: NodeId) => Swim {
   const initialMembers = aliveMembers(members);
@@ -70,7 +70,7 @@ function isUpdate(output: SwimVocabulary["Output"]): boolean {
  * Measures the cost of one SWIM update by counting the packets that contain it. The usual tracing of causes does not
  * work, because updates are piggybacked on the next periodic messages.
  */
-function costOfNews(nodes: number): Cost {
+function costOfUpdate(nodes: number): Cost {
   const members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
   const [first] = members;
   let [messages, bytes, lastMs] = [0, 0, 0];
@@ -80,7 +80,7 @@ function costOfNews(nodes: number): Cost {
     create: swimNodes(members),
     observer: {
       sent(_from, _to, message) {
-        const length = newsOf(message, first!);
+        const length = updateBytesOf(message, first!);
         if (length === 0) return;
         messages++;
         bytes += length;
@@ -100,7 +100,7 @@ function costOfNews(nodes: number): Cost {
 /**
  * Returns the size in bytes of the part of a packet that carries `node`'s data, or 0 if the packet has no such part.
  */
-function newsOf(message: Message, node: NodeId): number {
+function updateBytesOf(message: Message, node: NodeId): number {
   if (message.type !== "packet") return 0;
   const news = message.parts.find((part) => part.type === "alive" && part.node === node);
   return news === undefined ? 0 : plainWire.partBytes(news);

@@ -17,7 +17,7 @@ export interface Growth {
 type Point = readonly [nodes: number, messages: number];
 
 /** Tolerance for floating-point rounding errors. */
-const TINY = 1e-6;
+const EPSILON = 1e-6;
 
 /**
  * Fits a formula to the measurements. Returns `undefined` if there are fewer than two.
@@ -48,7 +48,7 @@ function quadratic([x1, y1]: Point, [x2, y2]: Point, [x3, y3]: Point): readonly 
   const a = ((y3 - y2) / (x3 - x2) - slope) / (x3 - x1);
   const b = slope - a * (x1 + x2);
   return [a, b, y1 - (a * x1 + b) * x1].map((value) => {
-    return Math.abs(value - Math.round(value)) < TINY ? Math.round(value) : value;
+    return Math.abs(value - Math.round(value)) < EPSILON ? Math.round(value) : value;
   });
 }
 

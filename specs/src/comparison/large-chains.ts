@@ -8,10 +8,10 @@ import type { NodeId } from "@quorate/kernel";
 import { NO_FAULTS, SeededChoices, settingsOf, Simulation, type Subject } from "@quorate/lab";
 
 import { proofOfAuthority } from "../blockchain/authority.ts";
-import type { Ledger, LedgerMessage, LedgerVocabulary } from "../blockchain/ledger.ts";
+import type { SimNode, SimMessage, SimVocabulary } from "../blockchain/sim-node.ts";
 import { proofOfStake } from "../blockchain/stake.ts";
 import { proofOfWork } from "../blockchain/work.ts";
-import { EPOCH_S } from "../blockchain/workload.ts";
+import { GENESIS_S } from "../blockchain/workload.ts";
 import { markdownTable } from "../markdown.ts";
 
 interface Spread {
@@ -79,13 +79,13 @@ function withholding(nodes: number): number {
   return Math.floor(nodes / 5);
 }
 
-function spreadOf<E extends Engine>(subject: Subject<LedgerVocabulary, Ledger<E>>, nodes: number): Spread {
+function spreadOf<E extends Engine>(subject: Subject<SimVocabulary, SimNode<E>>, nodes: number): Spread {
   const sizes = { nodes: VALIDATORS, followers: nodes - VALIDATORS, withholding: withholding(nodes) };
   const cluster = subject.open({ ...settingsOf(subject, {}), ...sizes }, undefined);
   const tally = new Tally();
   /** The block hashes of the first node's chain. */
   const chain: Hash[] = [];
-  const simulation: Simulation<LedgerVocabulary, Ledger<E>> = new Simulation({
+  const simulation: Simulation<SimVocabulary, SimNode<E>> = new Simulation({
     seed: 1,
     nodes: cluster.nodes,
     create: (node) => cluster.create(node, 0),
@@ -105,7 +105,7 @@ function spreadOf<E extends Engine>(subject: Subject<LedgerVocabulary, Ledger<E>
   }
   simulation.runFor(JOIN_MS / 2);
   // Set the clocks only now, because no node proposes a block until it knows the time.
-  for (const node of cluster.nodes) simulation.request(node, { type: "clock", unixMs: EPOCH_S * 1000 });
+  for (const node of cluster.nodes) simulation.request(node, { type: "clock", unixMs: GENESIS_S * 1000 });
   const senders = cluster.nodes.slice(VALIDATORS).filter((node) => !simulation.process(node)!.isFaulty);
   let included = 0;
   tally.isCounting = true;
@@ -136,7 +136,7 @@ class Tally {
   /** For each block, the time at which it first appeared in each node's chain. */
   private readonly arrivals = new Map<Hash, Map<NodeId, number>>();
 
-  sent(message: LedgerMessage): void {
+  sent(message: SimMessage): void {
     if (!this.isCounting) return;
     const { type } = message.type === "gossip" ? message.message : message;
     if (type === "announce" || type === "want" || type === "transactions") this.transactionMessages++;

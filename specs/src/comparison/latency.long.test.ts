@@ -19,8 +19,8 @@ const NEARBY: Geography = {
 function measure(name: string, nodes: number, geography: Geography, read?: string) {
   const protocol = PROTOCOLS.find((each) => each.name === name)!;
   const timed = protocol.reads.find(({ operation }) => operation === read) ?? protocol;
-  const { besideMs, awayMs, everywhereMs } = timed.latency(nodes, geography);
-  return everywhereMs === undefined ? [besideMs, awayMs] : [besideMs, awayMs, everywhereMs];
+  const { nearbyMs, distantMs, everywhereMs } = timed.latency(nodes, geography);
+  return everywhereMs === undefined ? [nearbyMs, distantMs] : [nearbyMs, distantMs, everywhereMs];
 }
 
 /** Returns the time by which `count` of the events at `times` have happened. */
@@ -46,7 +46,7 @@ for (const [geography, nodes] of [
   const where = `${nodes} nodes, up to ${2 * far} ms from the leader`;
   const of = (name: string, read?: string) => measure(name, nodes, geography, read);
 
-  test(`a log writes in a round trip to a majority and one write: ${where}`, () => {
+  test(`a log's write takes a round trip to a majority and one disk write: ${where}`, () => {
     const commit = majority + write;
     assert.deepEqual(of("Zab"), [commit, far + commit + far, commit + far]);
     // In Raft and Multi-Paxos, a follower learns of the commit after it has acknowledged the entry, unless a heartbeat
@@ -60,7 +60,7 @@ for (const [geography, nodes] of [
     }
   });
 
-  test(`a log reads in a round trip to a majority, and a leader with a lease in none: ${where}`, () => {
+  test(`a log's read takes a round trip to a majority, or none under a lease: ${where}`, () => {
     const forwarded = far + majority + far;
     for (const name of ["Raft", "Multi-Paxos", "Zab"]) {
       assert.deepEqual(of(name, "linearizable read"), [majority, forwarded], name);

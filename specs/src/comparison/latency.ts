@@ -4,14 +4,14 @@ import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import type { Observer } from "@quorate/lab";
 
 import { AWAY, type Geography, HOME, Regions } from "./regions.ts";
-import { type Contender, median, Trial } from "./trial.ts";
+import { type ProtocolAdapter, median, Trial } from "./trial.ts";
 
 /** The latency of an operation. Each value is the median of several operations. */
 export interface Latency {
   /** Time until the response, for a client in the leader's region. */
-  readonly besideMs: number;
+  readonly nearbyMs: number;
   /** Time until the response, for a client in the region that is farthest from the leader. */
-  readonly awayMs: number;
+  readonly distantMs: number;
   /**
    * Time until an operation from the leader's region has reached all members. It is `undefined` if the protocol does
    * not report arrivals.
@@ -36,20 +36,20 @@ const PAUSE_MS = 430;
 const ARRIVAL_MS = 3_000;
 
 export function latencyOf<V extends Vocabulary, P extends Process<V>>(
-  contender: Contender<V, P>,
+  adapter: ProtocolAdapter<V, P>,
   nodes: number,
   geography: Geography,
 ): Latency {
-  const watch = new Stopwatch(contender, nodes, geography);
+  const watch = new Stopwatch(adapter, nodes, geography);
   const samples = Array.from({ length: SAMPLES });
   const [beside, away] = watch.places;
   const runs =
-    contender.begins === undefined ? samples.map(() => watch.request(beside)) : samples.map(() => watch.nextProposal());
-  const distant = samples.map((_, i) => runs[i]!.awayMs ?? watch.request(away).responseMs);
+    adapter.begins === undefined ? samples.map(() => watch.request(beside)) : samples.map(() => watch.nextProposal());
+  const distant = samples.map((_, i) => runs[i]!.distantMs ?? watch.request(away).responseMs);
   return {
-    besideMs: median(runs.map((run) => run.responseMs)),
-    awayMs: median(distant),
-    everywhereMs: contender.arrives && median(runs.map((run) => run.everywhereMs)),
+    nearbyMs: median(runs.map((run) => run.responseMs)),
+    distantMs: median(distant),
+    everywhereMs: adapter.arrives && median(runs.map((run) => run.everywhereMs)),
   };
 }
 
@@ -60,13 +60,13 @@ interface Run {
    * The latency for the client that is far from the proposer. It is only set for blockchains, where one block serves
    * both clients, so that one measurement yields both latencies.
    */
-  readonly awayMs?: number;
+  readonly distantMs?: number;
 }
 
 class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<V, P> {
   /** The nodes of the two clients: the first is next to the leader, and the second is far from it. */
   readonly places: readonly [NodeId, NodeId];
-  private readonly contender: Contender<V, P>;
+  private readonly adapter: ProtocolAdapter<V, P>;
   private readonly regions: Regions;
   private readonly trial: Trial<V, P>;
   /**
@@ -76,22 +76,22 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
   private current: { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> } | undefined;
   private awaitsProposal = false;
 
-  constructor(contender: Contender<V, P>, nodes: number, geography: Geography) {
-    this.contender = contender;
+  constructor(adapter: ProtocolAdapter<V, P>, nodes: number, geography: Geography) {
+    this.adapter = adapter;
     this.regions = new Regions(geography, nodes);
-    this.trial = new Trial(contender, nodes, this.regions, this);
+    this.trial = new Trial(adapter, nodes, this.regions, this);
     const { members, leader } = this.trial;
     // Any node may have won the election, so reassign the regions to put the leader in the first.
     this.regions.leader = members.indexOf(leader!);
     const away = members.find((_, i) => this.regions.regionOf(i) === AWAY)!;
-    this.places = contender.clients ?? [leader!, away];
+    this.places = adapter.clients ?? [leader!, away];
   }
 
   /** Times an operation of the client on a node. */
   request(client: NodeId): Run {
     const { trial, regions } = this;
     const { simulation } = trial;
-    const to = this.contender.asksLeader === true ? trial.leader! : client;
+    const to = this.adapter.asksLeader === true ? trial.leader! : client;
     const wayMs = regions.message(simulation.nodes.indexOf(client), simulation.nodes.indexOf(to));
     simulation.runFor(PAUSE_MS);
     const at = simulation.now;
@@ -114,12 +114,12 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
     return {
       everywhereMs: this.arrivalMs(this.trial.members),
       responseMs: this.arrivalMs([this.current!.origin]),
-      awayMs: this.arrivalMs([this.places[1]]),
+      distantMs: this.arrivalMs([this.places[1]]),
     };
   }
 
   noted(node: NodeId, note: V["Note"]): void {
-    if (!this.awaitsProposal || this.contender.begins?.(note) !== true) return;
+    if (!this.awaitsProposal || this.adapter.begins?.(note) !== true) return;
     if (this.regions.regionOf(this.trial.members.indexOf(node)) !== HOME) return;
     this.awaitsProposal = false;
     this.current = { origin: node, at: this.trial.simulation.now, note, arrivalMs: new Map() };
@@ -128,7 +128,7 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
   output(node: NodeId, output: V["Output"]): void {
     const { current } = this;
     if (current === undefined || current.arrivalMs.has(node)) return;
-    if (this.contender.arrives?.(output, current.note) !== true) return;
+    if (this.adapter.arrives?.(output, current.note) !== true) return;
     current.arrivalMs.set(node, this.trial.simulation.now - current.at);
   }
 
@@ -136,7 +136,7 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
    * Runs until the current operation has reached all of `nodes`. Returns how long it took to reach the last of them.
    */
   private arrivalMs(nodes: readonly NodeId[]): number {
-    if (this.contender.arrives === undefined) return Infinity;
+    if (this.adapter.arrives === undefined) return Infinity;
     const { arrivalMs } = this.current!;
     this.trial.runUntil(() => nodes.every((node) => arrivalMs.has(node)), ARRIVAL_MS);
     return Math.max(...nodes.map((node) => arrivalMs.get(node) ?? Infinity));

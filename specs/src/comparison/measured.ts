@@ -8,10 +8,10 @@ import type { Process, Vocabulary } from "@quorate/kernel";
 import { Consequences, type Delays } from "./consequences.ts";
 import { type Latency, latencyOf } from "./latency.ts";
 import { type Geography, GEOGRAPHY } from "./regions.ts";
-import { type Contender, LocalNetwork, median, REST_MS, Trial } from "./trial.ts";
+import { type ProtocolAdapter, LocalNetwork, median, REST_MS, Trial } from "./trial.ts";
 
 /** Describes a protocol and the operation that is measured. */
-interface About {
+interface Description {
   readonly name: string;
   readonly operation: string;
   /** The faults that the protocol tolerates according to the literature, with the source. */
@@ -42,7 +42,7 @@ interface Timed {
  * A protocol of the comparison with functions that measure it. It hides the protocol's own types, so that all protocols
  * fit in one list.
  */
-export interface Measured extends About, Timed {
+export interface Measured extends Description, Timed {
   readonly cost: (nodes: number) => Cost;
   readonly reads: readonly Timed[];
   /** Returns how many members may crash permanently while the others still serve. The leader is crashed first. */
@@ -51,7 +51,7 @@ export interface Measured extends About, Timed {
    * Returns the median failover time. The leader is crashed in the middle of an operation, and the time runs until the
    * other nodes serve again. It is `Infinity` if they never do.
    */
-  readonly interruptionMs: (nodes: number) => number;
+  readonly downtimeMs: (nodes: number) => number;
 }
 
 /** The number of nodes at which a metric is measured, unless it specifies its own. */
@@ -64,21 +64,21 @@ export const SEEDS = 21;
  * @param reads - Additional read operations by name, each given by how it differs from the main operation.
  */
 export function measured<V extends Vocabulary, P extends Process<V>>(
-  contender: About & Contender<V, P>,
-  reads: Readonly<Record<string, Partial<Contender<V, P>>>> = {},
+  adapter: Description & ProtocolAdapter<V, P>,
+  reads: Readonly<Record<string, Partial<ProtocolAdapter<V, P>>>> = {},
 ): Measured {
-  const { name, published, nodesMax } = contender;
-  const { arrives: _, ...withoutEffect } = contender;
+  const { name, published, nodesMax } = adapter;
+  const { arrives: _, ...withoutEffect } = adapter;
   return {
     name,
     published,
     nodesMax,
-    ...timed(contender.operation, contender),
+    ...timed(adapter.operation, adapter),
     reads: Object.entries(reads).map(([read, own]) => timed(read, { ...withoutEffect, ...own })),
-    cost: remembered((nodes) => costOf(contender, nodes, 1).cost),
-    toleratedCrashes: remembered((nodes) => toleratedCrashes(contender, nodes)),
-    interruptionMs: remembered((nodes) =>
-      median(Array.from({ length: SEEDS }, (_seed, i) => interruptionMs(contender, nodes, i + 1))),
+    cost: remembered((nodes) => costOf(adapter, nodes, 1).cost),
+    toleratedCrashes: remembered((nodes) => toleratedCrashes(adapter, nodes)),
+    downtimeMs: remembered((nodes) =>
+      median(Array.from({ length: SEEDS }, (_seed, i) => downtimeMs(adapter, nodes, i + 1))),
     ),
   };
 }
@@ -92,34 +92,34 @@ export function remembered<T>(measure: (nodes: number) => T): (nodes: number) =>
   };
 }
 
-function timed<V extends Vocabulary, P extends Process<V>>(operation: string, contender: Contender<V, P>): Timed {
-  const usual = remembered((nodes) => latencyOf(contender, nodes, GEOGRAPHY));
-  return { operation, latency: (nodes, other) => (other ? latencyOf(contender, nodes, other) : usual(nodes)) };
+function timed<V extends Vocabulary, P extends Process<V>>(operation: string, adapter: ProtocolAdapter<V, P>): Timed {
+  const usual = remembered((nodes) => latencyOf(adapter, nodes, GEOGRAPHY));
+  return { operation, latency: (nodes, other) => (other ? latencyOf(adapter, nodes, other) : usual(nodes)) };
 }
 
 /** Measures the cost of one operation. It also returns the cluster, which is idle again. */
 function costOf<V extends Vocabulary, P extends Process<V>>(
-  contender: Contender<V, P>,
+  adapter: ProtocolAdapter<V, P>,
   nodes: number,
   seed: number,
 ): { readonly cost: Cost; readonly trial: Trial<V, P> } {
-  const consequences = new Consequences(contender);
-  const trial = new Trial(contender, nodes, new LocalNetwork(seed), consequences);
+  const consequences = new Consequences(adapter);
+  const trial = new Trial(adapter, nodes, new LocalNetwork(seed), consequences);
   consequences.awaitNext();
   trial.request({ onSuccess: () => consequences.succeeded() });
   trial.runUntil(() => consequences.delays !== undefined);
   trial.simulation.runFor(REST_MS);
   const { messages, bytes, writes, delays = { messages: NaN, writes: NaN } } = consequences;
-  const messageBytes = contender.sizeOf === undefined ? undefined : bytes / messages;
+  const messageBytes = adapter.sizeOf === undefined ? undefined : bytes / messages;
   return { cost: { messages, messageBytes, writes, delays }, trial };
 }
 
 function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
-  contender: Contender<V, P>,
+  adapter: ProtocolAdapter<V, P>,
   nodes: number,
 ): number {
   for (let crashes = 1; crashes < nodes; crashes++) {
-    const trial = new Trial(contender, nodes, new LocalNetwork(1));
+    const trial = new Trial(adapter, nodes, new LocalNetwork(1));
     const { leader, members } = trial;
     const others = members.filter((member) => member !== leader);
     for (const member of [leader!, ...others].slice(0, crashes)) trial.simulation.crash(member);
@@ -130,22 +130,22 @@ function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
   return nodes - 1;
 }
 
-function interruptionMs<V extends Vocabulary, P extends Process<V>>(
-  contender: Contender<V, P>,
+function downtimeMs<V extends Vocabulary, P extends Process<V>>(
+  adapter: ProtocolAdapter<V, P>,
   nodes: number,
   seed: number,
 ): number {
-  const { cost, trial } = costOf(contender, nodes, seed);
+  const { cost, trial } = costOf(adapter, nodes, seed);
   const { simulation, members, leader } = trial;
   // Crash the leader just before the last message that it needs arrives. Each message or write takes a millisecond, so
   // that is 1 ms before the operation would end. A last write, or a response that has to travel to a separate client
   // node, adds another.
-  const left = 1 + (contender.endsWithWrite === true ? 1 : 0) + (contender.clients === undefined ? 0 : 1);
+  const left = 1 + (adapter.endsWithWrite === true ? 1 : 0) + (adapter.clients === undefined ? 0 : 1);
   trial.request({});
   simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));
   simulation.crash(leader!);
   const begun = simulation.now;
   const others = members.filter((member) => member !== leader);
-  const isFree = () => !others.some((node) => contender.isBlocked?.(simulation.process(node)!));
+  const isFree = () => !others.some((node) => adapter.isBlocked?.(simulation.process(node)!));
   return trial.runUntil(isFree) && trial.serve(others) ? simulation.now - begun : Infinity;
 }

@@ -25,7 +25,7 @@ export function costsText(protocols: readonly Measured[]): string {
 export function crashesText(protocols: readonly Measured[]): string {
   const rows = protocols.map((protocol) => {
     const { name, toleratedCrashes, published } = protocol;
-    return [name, `${toleratedCrashes(NODES)}`, interruption(protocol), published];
+    return [name, `${toleratedCrashes(NODES)}`, downtime(protocol), published];
   });
   const heading = ["protocol", "crashes", "downtime after a crash", "literature: tolerates"];
   const caption = `${NODES} nodes on a local network. The downtime is the median of ${SEEDS} runs.`;
@@ -37,8 +37,8 @@ export function regionsText(protocols: readonly Measured[]): string {
   const names = new Map<string, readonly string[]>();
   for (const protocol of protocols) {
     for (const { operation, latency } of [protocol, ...protocol.reads]) {
-      const { besideMs, awayMs, everywhereMs } = latency(NODES);
-      const cells = [operation, ...[besideMs, awayMs, everywhereMs].map(milliseconds)].join("|");
+      const { nearbyMs, distantMs, everywhereMs } = latency(NODES);
+      const cells = [operation, ...[nearbyMs, distantMs, everywhereMs].map(milliseconds)].join("|");
       names.set(cells, [...(names.get(cells) ?? []), protocol.name]);
     }
   }
@@ -89,8 +89,8 @@ export function clocksText(sizes: readonly number[]): string {
   return `${caption}\n\n${markdownTable(["clock", ...headingOf(sizes)], rows)}`;
 }
 
-export function interruption({ interruptionMs }: Measured): string {
-  const ms = interruptionMs(NODES);
+export function downtime({ downtimeMs }: Measured): string {
+  const ms = downtimeMs(NODES);
   return ms === Infinity ? "until its restart" : `${(ms / 1000).toFixed(1)} s`;
 }
 

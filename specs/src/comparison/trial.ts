@@ -7,7 +7,7 @@ import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import { NO_FAULTS, type Observer, SeededChoices, Simulation } from "@quorate/lab";
 
 /** Tells the comparison how to run a protocol and one of its operations. */
-export interface Contender<V extends Vocabulary, P extends Process<V>> {
+export interface ProtocolAdapter<V extends Vocabulary, P extends Process<V>> {
   /** Returns a function that creates the process of each node in a cluster of `members`. */
   open(members: readonly NodeId[]): (node: NodeId) => P;
   /** Two extra nodes that make the requests. They do not count as members and never crash. */
@@ -73,31 +73,31 @@ export class LocalNetwork extends SeededChoices {
 
 export class Trial<V extends Vocabulary, P extends Process<V>> {
   readonly members: readonly NodeId[];
-  private readonly contender: Contender<V, P>;
+  private readonly adapter: ProtocolAdapter<V, P>;
   readonly simulation: Simulation<V, P>;
   private succeeded = 0;
 
   /** Starts the cluster, runs a few warm-up operations, and waits until the cluster is idle. */
-  constructor(contender: Contender<V, P>, nodes: number, choices: LocalNetwork, observer: Observer<V, P> = {}) {
-    this.contender = contender;
+  constructor(adapter: ProtocolAdapter<V, P>, nodes: number, choices: LocalNetwork, observer: Observer<V, P> = {}) {
+    this.adapter = adapter;
     this.members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
     this.simulation = new Simulation<V, P>({
       seed: 1,
-      nodes: [...this.members, ...(contender.clients ?? [])],
-      create: contender.open(this.members),
+      nodes: [...this.members, ...(adapter.clients ?? [])],
+      create: adapter.open(this.members),
       choices,
       observer,
     });
-    contender.prepare?.(this.simulation, this.members);
+    adapter.prepare?.(this.simulation, this.members);
     for (let i = 0; i < WARM_UPS; i++) this.serve();
     this.simulation.runFor(REST_MS);
   }
 
   /** The leader among the members that are running, if there is one. */
   get leader(): NodeId | undefined {
-    const { contender, simulation } = this;
+    const { adapter, simulation } = this;
     const up = this.members.filter((member) => simulation.isUp(member));
-    return contender.leader === undefined ? up[0] : contender.leader(simulation, up);
+    return adapter.leader === undefined ? up[0] : adapter.leader(simulation, up);
   }
 
   /** Requests operations among `members` until one succeeds. Returns false if none does. */
@@ -118,17 +118,17 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
    */
   request({
     members = this.members,
-    to = this.contender.clients?.[0] ?? this.leader,
+    to = this.adapter.clients?.[0] ?? this.leader,
     onSuccess,
   }: {
     readonly members?: readonly NodeId[];
     readonly to?: NodeId;
     readonly onSuccess?: () => void;
   }): void {
-    const { contender, simulation } = this;
+    const { adapter, simulation } = this;
     if (to === undefined) return;
-    simulation.request(to, contender.request(this.succeeded, to, members), (response) => {
-      if (!contender.succeeded(response)) return;
+    simulation.request(to, adapter.request(this.succeeded, to, members), (response) => {
+      if (!adapter.succeeded(response)) return;
       this.succeeded++;
       onSuccess?.();
     });

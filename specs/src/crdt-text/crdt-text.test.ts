@@ -23,7 +23,7 @@ test("an edit keeps its place if an update has arrived before it", () => {
   assert.deepEqual(texts, [" ab", " ab"]);
 });
 
-test("a run with words that are no edit is rejected", () => {
+test("a run whose `ask` action is not a valid edit is rejected", () => {
   for (const words of ["x", "1.2", "1.2.3.a.b"]) {
     assert.throws(() => textsAfter(`1.ask.n1.1.${words}`), /RunError: .* is no edit/);
   }

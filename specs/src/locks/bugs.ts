@@ -37,7 +37,7 @@ function serverWith(Mutant: typeof Master): Partial<CellClasses> {
   };
 }
 
-class GrantsAlone extends Master {
+class GrantsUnconfirmed extends Master {
   protected override confirmLeases(step: Step, sessions: readonly string[]): void {
     for (const session of sessions) this.renew(step, session, step.now, true);
   }
@@ -73,7 +73,7 @@ class CachesDuringChanges extends Master {
   protected override readonly cached: CachedFiles = new AlwaysCacheable();
 }
 
-class AnyMaster extends Cell {
+class ObeysAnyMaster extends Cell {
   protected override isCurrentMaster(): boolean {
     return true;
   }
@@ -147,7 +147,7 @@ export const cellBugs: readonly Planted<void, Partial<CellClasses>>[] = [
     "a lease is granted only after the log has confirmed the master (locks-M1)",
     ["locks-S1", "locks-C1", "locks-L1"],
     MASTERS,
-    serverWith(GrantsAlone),
+    serverWith(GrantsUnconfirmed),
   ),
   bug(
     "expires-early",
@@ -182,7 +182,7 @@ export const cellBugs: readonly Planted<void, Partial<CellClasses>>[] = [
     "a cell ignores the commands of earlier masters (locks-M6)",
     ["locks-C1", "locks-S1", "locks-L1"],
     MASTERS,
-    { Cell: AnyMaster },
+    { Cell: ObeysAnyMaster },
   ),
   bug("deletes-locked-files", "a file is not deleted while its lock is held (locks-M7)", ["locks-L1"], ["calm"], {
     Cell: DeletesLockedFiles,

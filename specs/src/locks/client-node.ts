@@ -289,7 +289,7 @@ export const FORGETS_LOCKS: Bug = {
 };
 
 /** The client with the planted bug {@link FORGETS_LOCKS}: it drops its lock in a jeopardy, without releasing it. */
-export class Forgetful extends ClientNode {
+export class ForgetsLocks extends ClientNode {
   override onTimer(ctx: Ctx, timer: CellVocabulary["Timer"]): void {
     super.onTimer(ctx, timer);
     if (this.session?.state(ctx.now) === "jeopardy") this.lock = undefined;

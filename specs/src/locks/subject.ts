@@ -10,7 +10,7 @@ import type { Cluster, Parameters, Settings, Subject } from "@quorate/lab";
 import type { Cell, CellResult, SessionSettings } from "@quorate/locks";
 
 import { cellBugs, PRODUCTION } from "./bugs.ts";
-import { ClientNode, Forgetful, FORGETS_LOCKS } from "./client-node.ts";
+import { ClientNode, ForgetsLocks, FORGETS_LOCKS } from "./client-node.ts";
 import { FILE_SERVER, FileServer, IGNORES_SEQUENCERS, Unfenced } from "./file-server.ts";
 import { ServerNode } from "./server-node.ts";
 import type { CellVocabulary } from "./vocabulary.ts";
@@ -55,7 +55,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<CellVocabula
   const clients = Array.from({ length: settings["clients"]! }, (_, i) => `c${i + 1}`);
   const hasFileServer = settings["fileServer"] === 1;
   const nodes = [...servers, ...clients, ...(hasFileServer ? [FILE_SERVER] : [])];
-  const Client = bug === FORGETS_LOCKS.name ? Forgetful : hasFileServer ? Writer : ClientNode;
+  const Client = bug === FORGETS_LOCKS.name ? ForgetsLocks : hasFileServer ? Writer : ClientNode;
   const isBounded = settings["drifting"] === 0;
   const paxos = multiPaxosDefaults({ voters: servers });
   const planted = cellBugs.find((each) => each.bug.name === bug);

@@ -10,7 +10,7 @@ const ROOM = collectionOf("presence", "room");
 
 const SIZE = 1000;
 
-test("1,000 members count exactly through crashes, a partition and pruning", () => {
+test("a counter on 1,000 members stays exact through crashes, a partition and pruning", () => {
   const crowd = new MeshCrowd(SIZE, 40_000);
   const { nodes, simulation } = crowd;
   const count = (from: number, to: number): void => {

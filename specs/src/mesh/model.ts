@@ -38,7 +38,7 @@ interface KeyHistory {
 /**
  * Number of keys that are checked. Only the newest keys are, so that the cost of a check stays bounded in a long run.
  */
-const PLACES = 40;
+const CHECKED_KEYS = 40;
 
 export class MeshModel {
   /**
@@ -47,7 +47,7 @@ export class MeshModel {
    * whose own clock is behind.
    */
   sweptMs = 0;
-  private readonly places: Map<string, KeyHistory> = new Map();
+  private readonly keys: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
   /**
    * An actor is one member between two restarts, and the mesh prunes ended actors in rounds called generations. This
@@ -69,7 +69,7 @@ export class MeshModel {
 
   /** Records a write, an increment or a delete. Several writes in a row may have the same dot (change id). */
   onWrite(replica: Replica, { dot, collection, key, target }: Change, request: MeshRequest): void {
-    const place = this.placeOf(collection, key);
+    const place = this.keyHistoryOf(collection, key);
     if (place === undefined) return;
     const { writes } = place;
     if (request.type === "increment") {
@@ -97,7 +97,7 @@ export class MeshModel {
    */
   difference(replica: Replica): string | undefined {
     const history = this.historyOf(replica);
-    for (const place of this.places.values()) {
+    for (const place of this.keys.values()) {
       const { collection, key } = place;
       const expected = expectedAt(place, history, replica.generation, this.sweptMs);
       const found =
@@ -109,14 +109,14 @@ export class MeshModel {
     return undefined;
   }
 
-  private placeOf(collection: string, key: string): KeyHistory | undefined {
+  private keyHistoryOf(collection: string, key: string): KeyHistory | undefined {
     const name = `${collection}/${key}`;
-    if (this.places.has(name) || this.unchecked.has(name)) return this.places.get(name);
-    for (const oldest of [...this.places.keys()].slice(0, 1 - PLACES)) {
-      this.places.delete(oldest);
+    if (this.keys.has(name) || this.unchecked.has(name)) return this.keys.get(name);
+    for (const oldest of [...this.keys.keys()].slice(0, 1 - CHECKED_KEYS)) {
+      this.keys.delete(oldest);
       this.unchecked.add(oldest);
     }
-    return this.places.set(name, { collection, key, writes: [] }).get(name);
+    return this.keys.set(name, { collection, key, writes: [] }).get(name);
   }
 }
 

@@ -13,7 +13,7 @@ test("a faulty validator with a fifth of the power cannot cause a fork", () => {
   assert.deepEqual([coverage, violation], ["exhaustive", undefined]);
 });
 
-test("a validator that sends votes without a record is found by its messages", () => {
+test("the invariant on messages finds a validator that sends votes without persisting them", () => {
   const { make } = stakeBugs.find(({ bug }) => bug.name === "forgets-votes")!;
   const model = stakeModel({ rounds: 0, crashes: 1, faultyPower: 1, acts: 1 }, make);
   const { violation } = check(model);
@@ -21,7 +21,7 @@ test("a validator that sends votes without a record is found by its messages", (
   assert.equal(Path.along(model, violation!.trace).broken, violation!.invariant);
 });
 
-test("a faulty validator with three sevenths of the power can, in a run that can be replayed", () => {
+test("a faulty validator with three sevenths of the power causes a fork, in a run that can be replayed", () => {
   const model = stakeModel({ ...ONE_ROUND, faultyPower: 3, acts: 2 });
   const { violation } = check(model);
   assert.match(violation?.invariant ?? "nothing", /^blockchain-F1/);

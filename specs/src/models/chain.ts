@@ -20,8 +20,8 @@ import type { Model } from "@quorate/lab/checker";
 
 import { EngineInvariant } from "../blockchain/engine-invariant.ts";
 import { Execution } from "../blockchain/execution.ts";
-import { Ledger, ledgerFormat, type LedgerVocabulary } from "../blockchain/ledger.ts";
-import { EPOCH_S, FIRST } from "../blockchain/workload.ts";
+import { SimNode, simFormat, type SimVocabulary } from "../blockchain/sim-node.ts";
+import { GENESIS_S, FIRST } from "../blockchain/workload.ts";
 import type { StakeSettings } from "../blockchain/settings.ts";
 
 export interface StakeParameters {
@@ -51,7 +51,7 @@ class FaultyValidator extends ProofOfStake {
     super(config);
     this.left = acts;
     this.rounds = rounds;
-    this.blocks = [1, 2].map((later) => this.ownBlock(EPOCH_S + later));
+    this.blocks = [1, 2].map((later) => this.ownBlock(GENESIS_S + later));
   }
 
   private ownBlock(timestamp: number): Block {
@@ -106,7 +106,7 @@ class FaultyValidator extends ProofOfStake {
 export function stakeModel(
   parameters: StakeParameters,
   make: (config: StakeSettings) => ProofOfStake = (config) => new ProofOfStake(config),
-): Model<LedgerVocabulary, Ledger<ProofOfStake>> {
+): Model<SimVocabulary, SimNode<ProofOfStake>> {
   const { faultyPower, acts, rounds, crashes } = parameters;
   const timeouts = CORRECT.length * rounds;
   const validators = [{ address: FAULTY, power: faultyPower }, ...CORRECT.map((address) => ({ address, power: 2 }))];
@@ -121,12 +121,12 @@ export function stakeModel(
       const config = { crypto: fakeCrypto, signer: signers.get(self)!, genesis, peers };
       const isFaulty = self === FAULTY;
       const engine = isFaulty ? new FaultyValidator(config, parameters) : make(config);
-      const unixMs = EPOCH_S * 1000;
-      return new Ledger(engine, new Execution(genesis), { peers, isFaulty, unixMs });
+      const unixMs = GENESIS_S * 1000;
+      return new SimNode(engine, new Execution(genesis), { peers, isFaulty, unixMs });
     },
     network: "merging",
     disk: "instant",
-    format: ledgerFormat,
+    format: simFormat,
     // Limit the timer that starts a height to one firing per correct validator, because the model has only one height.
     // Retransmission timers never fire, because no message is lost.
     budgets: {

@@ -25,8 +25,8 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   },
   make: (config) => new Raft(config),
   leaders: ["append", "heartbeat"],
-  markOf: (note) => (note.type === "campaigning" && note.pre ? "askingAround" : note.type),
-  marks: ["askingAround", "campaigning", "elected"],
+  markOf: (note) => (note.type === "campaigning" && note.pre ? "preVoting" : note.type),
+  marks: ["preVoting", "campaigning", "elected"],
   isSymmetric: true,
 };
 

@@ -8,8 +8,8 @@ import { fakeCrypto, fakeSigner, ProofOfWork, workGenesis } from "@quorate/block
 import { Simulation } from "@quorate/lab";
 
 import { Execution } from "../execution.ts";
-import { Ledger, type LedgerVocabulary, MINE_MS } from "../ledger.ts";
-import { EPOCH_S, FIRST } from "../workload.ts";
+import { SimNode, type SimVocabulary, MINE_MS } from "../sim-node.ts";
+import { GENESIS_S, FIRST } from "../workload.ts";
 
 export interface Reorganisations {
   readonly blocks: number;
@@ -36,7 +36,7 @@ export function measureReorganisations(delay: number, blocks: number, seed: numb
   const latencyMs = Math.round(delay * BLOCK_MS);
   const byDepth = Array.from({ length: DEPTHS }, () => 0);
   const count = { found: 0 };
-  const world = new Simulation<LedgerVocabulary, Ledger<ProofOfWork>>({
+  const world = new Simulation<SimVocabulary, SimNode<ProofOfWork>>({
     seed,
     nodes: NODES,
     latencyMs: [latencyMs, latencyMs],
@@ -51,7 +51,7 @@ export function measureReorganisations(delay: number, blocks: number, seed: numb
         difficulty: { blockMs: 1000, periodBlocks: Number.MAX_SAFE_INTEGER, limitBits: BITS },
       });
       const speed = Math.round((ATTEMPTS * MINE_MS) / BLOCK_MS / NODES.length);
-      return new Ledger(engine, new Execution(genesis), { peers, speed });
+      return new SimNode(engine, new Execution(genesis), { peers, speed });
     },
     onNote(node, note) {
       if (note.type === "proposed") count.found++;
@@ -60,7 +60,7 @@ export function measureReorganisations(delay: number, blocks: number, seed: numb
     },
   });
   for (const node of NODES) {
-    world.request(node, { type: "clock", unixMs: EPOCH_S * 1000 }, () => {});
+    world.request(node, { type: "clock", unixMs: GENESIS_S * 1000 }, () => {});
   }
   while (count.found < blocks) world.runFor(BLOCK_MS);
   const { height } = world.process(NODES[0]!)!.engine.head;

@@ -7,8 +7,8 @@ import { type Block, type ConsensusState, type Hash, ProofOfStake, type Vote } f
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
 import {
-  type LedgerMessage,
-  type LedgerRequest,
+  type SimMessage,
+  type SimRequest,
   type Payment,
   paymentOf,
   transactionsOf,
@@ -78,7 +78,7 @@ export class History implements Spectator {
   }
 
   sent(_from: NodeId, _to: NodeId, sent: unknown): void {
-    const message = sent as LedgerMessage; // Safe: the nodes send no other messages.
+    const message = sent as SimMessage; // Safe: the nodes send no other messages.
     if (message.type !== "votes") return;
     const votes = this.votes.get(message.height) ?? [];
     this.votes.set(message.height, votes);
@@ -89,7 +89,7 @@ export class History implements Spectator {
   }
 
   asked(node: NodeId, _id: unknown, asked: unknown): void {
-    const request = asked as LedgerRequest; // Safe: the clients send no other requests.
+    const request = asked as SimRequest; // Safe: the clients send no other requests.
     const payment = request.type === "submit" ? paymentOf(request.transaction) : undefined;
     if (payment !== undefined) this.payments.push({ ...payment, atMs: this.simulation.now, node });
   }

@@ -1,11 +1,11 @@
 /** Labels and explanations for the messages of the blockchains. */
 
-import type { LedgerMessage } from "@quorate/specs/blockchain";
+import type { SimMessage } from "@quorate/specs/blockchain";
 
 import type { Explained } from "../display.ts";
 
 export function explain(recorded: unknown): Explained {
-  const message = recorded as LedgerMessage; // Safe: the page passes only this protocol's messages.
+  const message = recorded as SimMessage; // Safe: the page passes only this protocol's messages.
   switch (message.type) {
     case "block":
       return [`block ${message.block.height}`, "The sender passes on a new block, which the receiver checks."];

@@ -1,10 +1,10 @@
 /** The part of a blockchain node's state that the page shows. */
 
 import type { Address, ConsensusState, Engine, Hash, ObservedChain } from "@quorate/blockchain";
-import type { Ledger } from "@quorate/specs/blockchain";
+import type { SimNode } from "@quorate/specs/blockchain";
 
 /** A simulated blockchain node: a consensus engine with a minimal execution layer. */
-export type ChainProcess = Ledger<Engine & ObservedChain>;
+export type ChainProcess = SimNode<Engine & ObservedChain>;
 
 export interface ChainView {
   readonly head: Hash;

@@ -1,5 +1,5 @@
 /**
- * Embeds the production class `ChainGossip` in a simulated `Ledger` node. Transactions are strings, and every string
+ * Embeds the production class `ChainGossip` in a `SimNode`. Transactions are strings, and every string
  * counts as valid.
  */
 
@@ -28,7 +28,7 @@ export type Wrapped = VocabularyOf<{
 
 type Ctx = Context<Wrapped>;
 
-export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
+export class SimGossip implements Embedding<Wrapped, GossipVocabulary> {
   readonly process: ChainGossip;
   /**
    * Transactions that the gossip process has output. They wait until its step has ended, because steps must not overlap

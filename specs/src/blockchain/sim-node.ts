@@ -27,7 +27,7 @@ import {
 
 import type { Executed, Execution } from "./execution.ts";
 import { MutatingGossip } from "./hostile-nodes.ts";
-import { LedgerGossip, type Wrapped } from "./ledger-gossip.ts";
+import { SimGossip, type Wrapped } from "./sim-gossip.ts";
 
 type EngineMessage = EngineVocabulary["Message"];
 /**
@@ -37,7 +37,7 @@ type EngineMessage = EngineVocabulary["Message"];
 type Timer = EngineVocabulary["Timer"] | "mine" | "execute" | Wrapped["Timer"];
 type Note = EngineVocabulary["Note"];
 
-export type LedgerMessage =
+export type SimMessage =
   | EngineMessage
   /**
    * Forwards a client's transaction to a peer. This is only used if all nodes produce blocks, because such a network
@@ -46,26 +46,26 @@ export type LedgerMessage =
   | { readonly type: "transaction"; readonly transaction: string }
   | Wrapped["Message"];
 
-export type LedgerRecord =
+export type SimRecord =
   | { readonly type: "engine"; readonly record: EngineVocabulary["Record"] }
   | { readonly type: "archive"; readonly executed: Executed };
 
-export type LedgerRequest =
+export type SimRequest =
   | Extract<EngineRequest, { readonly type: "clock" | "vote" }>
   /** Submits a transaction. The response comes once the transaction is in the chain, or in a final block. */
   | { readonly type: "submit"; readonly transaction: string };
 
-export type LedgerVocabulary = VocabularyOf<{
-  Message: LedgerMessage;
+export type SimVocabulary = VocabularyOf<{
+  Message: SimMessage;
   Timer: Timer;
-  Record: LedgerRecord;
-  Request: LedgerRequest;
+  Record: SimRecord;
+  Request: SimRequest;
   Response: "included";
   Output: Extract<EngineOutput, { readonly type: "head" }>;
   Note: Note;
 }>;
 
-type Ctx = Context<LedgerVocabulary>;
+type Ctx = Context<SimVocabulary>;
 
 /** Maximum number of pending transactions in the pool. Further ones are dropped. A full pool fits into one block. */
 const POOL_MAX = 1_000;
@@ -75,7 +75,7 @@ export const MINE_MS = 50;
 const ARCHIVED_AT_ONCE = 4;
 
 /** The settings of a single node. */
-export interface LedgerNodeSettings {
+export interface SimNodeSettings {
   readonly peers: readonly NodeId[];
   /**
    * The seed nodes through which this node finds its gossip neighbours. They are only set if the network has followers
@@ -84,7 +84,7 @@ export interface LedgerNodeSettings {
   readonly contacts?: readonly NodeId[];
   /** Whether the node announces blocks and transactions, but answers no request for them. */
   readonly withholds?: boolean;
-  /** Whether the node is Byzantine; see {@link Ledger.isFaulty}. */
+  /** Whether the node is Byzantine; see {@link SimNode.isFaulty}. */
   readonly isFaulty?: boolean;
   /** Whether the node's gossip layer sends mutated messages. */
   readonly lies?: boolean;
@@ -100,18 +100,18 @@ export interface LedgerNodeSettings {
   readonly reportsDemand?: boolean;
 }
 
-export class Ledger<E extends Engine = Engine>
-  implements Process<LedgerVocabulary>, Embedding<LedgerVocabulary, EngineVocabulary>
+export class SimNode<E extends Engine = Engine>
+  implements Process<SimVocabulary>, Embedding<SimVocabulary, EngineVocabulary>
 {
   readonly engine: E;
   readonly execution: Execution;
   /** Whether this node is Byzantine. */
   readonly isFaulty: boolean;
   /** The node's gossip layer. It exists only in a network with followers (nodes that do not produce blocks). */
-  readonly gossip: LedgerGossip | undefined;
+  readonly gossip: SimGossip | undefined;
   /** The block that is being mined. */
   private mined: Extract<EngineOutput, { readonly type: "mine" }> | undefined;
-  private readonly place: LedgerNodeSettings;
+  private readonly place: SimNodeSettings;
   private readonly pool: Set<string> = new Set();
   private readonly waiting: Map<string, RequestId> = new Map();
   /** Whether the engine has reported its first block. */
@@ -122,15 +122,15 @@ export class Ledger<E extends Engine = Engine>
   /** Results of execution for the engine, which are delivered after `executionMs`. */
   private executing: EngineRequest[] = [];
 
-  constructor(engine: E, execution: Execution, place: LedgerNodeSettings) {
+  constructor(engine: E, execution: Execution, place: SimNodeSettings) {
     this.isFaulty = place.isFaulty ?? place.withholds ?? false;
     this.engine = engine;
     this.execution = execution;
-    this.gossip = place.contacts && new LedgerGossip(place.lies === true ? new MutatingGossip(fakeCrypto) : undefined);
+    this.gossip = place.contacts && new SimGossip(place.lies === true ? new MutatingGossip(fakeCrypto) : undefined);
     this.place = Object.freeze({ ...place });
   }
 
-  recover(record: LedgerRecord): void {
+  recover(record: SimRecord): void {
     if (record.type === "engine") return this.engine.recover?.(record.record);
     const { executed } = record;
     this.archived = executed.block.height;
@@ -144,7 +144,7 @@ export class Ledger<E extends Engine = Engine>
     this.step(ctx, (inner) => this.engine.onStart(inner));
   }
 
-  onMessage(ctx: Ctx, from: NodeId, message: LedgerMessage): void {
+  onMessage(ctx: Ctx, from: NodeId, message: SimMessage): void {
     if (message.type === "transaction") return this.admit(ctx, message.transaction);
     const { type } = message.type === "gossip" ? message.message : message;
     if (this.place.withholds === true && (type === "fetch" || type === "want")) return;
@@ -162,12 +162,12 @@ export class Ledger<E extends Engine = Engine>
     if (timer === "mine") return this.mine(ctx);
     if (timer === "execute") return this.execute(ctx);
     this.step(ctx, (inner) => {
-      if (isOfGossip(timer)) this.gossip!.onTimer(ctx, timer);
+      if (isGossipMessage(timer)) this.gossip!.onTimer(ctx, timer);
       else this.engine.onTimer?.(inner, timer);
     });
   }
 
-  onRequest(ctx: Ctx, id: RequestId, request: LedgerRequest): void {
+  onRequest(ctx: Ctx, id: RequestId, request: SimRequest): void {
     if (request.type !== "submit") {
       this.next.push(request);
       return this.step(ctx, () => {});
@@ -300,7 +300,7 @@ export class Ledger<E extends Engine = Engine>
 
   // The other effects of the engine.
 
-  message(message: EngineMessage): LedgerMessage {
+  message(message: EngineMessage): SimMessage {
     return message;
   }
 
@@ -308,7 +308,7 @@ export class Ledger<E extends Engine = Engine>
     return timer;
   }
 
-  record(record: EngineVocabulary["Record"]): LedgerRecord {
+  record(record: EngineVocabulary["Record"]): SimRecord {
     return { type: "engine", record };
   }
 
@@ -329,11 +329,11 @@ export class Ledger<E extends Engine = Engine>
   }
 }
 
-function isOfGossip(timer: Timer): timer is Wrapped["Timer"] {
+function isGossipMessage(timer: Timer): timer is Wrapped["Timer"] {
   return timer.startsWith("gossip:");
 }
 
-export const ledgerFormat: Format<LedgerVocabulary, Ledger> = {
+export const simFormat: Format<SimVocabulary, SimNode> = {
   message: (message) => {
     if (message.type === "gossip") return plainText(message.message);
     return message.type === "transaction" ? `transaction ${message.transaction}` : chainFormat.message(message);
