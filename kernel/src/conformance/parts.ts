@@ -7,7 +7,7 @@ import type { Scenario } from "./test-cluster.ts";
 export const partScenarios: readonly Scenario[] = [
   {
     rule: "K8",
-    title: "a whole receives its part's effects at once; only the outermost context waits for the disk",
+    title: "an outer process receives an embedded one's effects at once; only the outermost context waits for the disk",
     only: "nested",
     needs: "heldDisk",
     async play(cluster) {
@@ -25,7 +25,7 @@ export const partScenarios: readonly Scenario[] = [
   },
   {
     rule: "K8",
-    title: "part and whole share a log and its checkpoints",
+    title: "an embedded and an outer process share a log and its checkpoints",
     only: "nested",
     async play(cluster) {
       for (let round = 0; round < 3; round++) {
@@ -43,7 +43,7 @@ export const partScenarios: readonly Scenario[] = [
   },
   {
     rule: "K8",
-    title: "a part has its own timers",
+    title: "an embedded process has its own timers",
     only: "nested",
     async play(cluster) {
       cluster.perform("a", setTimer("t", 5, [outputEagerly("fired")], 2));

@@ -115,14 +115,14 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private orders(body: PackedState): readonly Permutation[] {
     const groups = new Map<number, number[]>();
     for (const node of this.alike) {
-      const look = this.signatureOf(body, node);
-      const group = groups.get(look);
-      if (group === undefined) groups.set(look, [node]);
+      const signature = this.signatureOf(body, node);
+      const group = groups.get(signature);
+      if (group === undefined) groups.set(signature, [node]);
       else group.push(node);
     }
     let orders: readonly (readonly number[])[] = [[]];
-    for (const look of [...groups.keys()].toSorted((a, b) => a - b)) {
-      const arrangements = arrangementsOf(this.twinsOf(body, groups.get(look)!));
+    for (const signature of [...groups.keys()].toSorted((a, b) => a - b)) {
+      const arrangements = arrangementsOf(this.twinsOf(body, groups.get(signature)!));
       orders = orders.flatMap((order) => arrangements.map((arrangement) => order.concat(arrangement)));
     }
     return orders.map((order) => this.permutationOf(order));
@@ -185,7 +185,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private anonymised(value: object, node: number): unknown {
     const names = new Map(this.alike.map((i) => [this.ids[i]!, i === node ? SELF : OTHER] as const));
     const indices = this.ids.map((_, i) => (i === node ? -1 : this.alike.includes(i) ? -2 : i));
-    return { look: renamedLocal(value, { names, fields: this.fields, merge: true }, indices) };
+    return { signature: renamedLocal(value, { names, fields: this.fields, merge: true }, indices) };
   }
 
   private imagesOf(to: Permutation): Images {

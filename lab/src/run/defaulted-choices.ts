@@ -72,7 +72,7 @@ export class DefaultedChoices implements Choices {
     this.seeded.calm();
   }
 
-  private pick<T>(concern: DecisionKind, seeded: T, defaults: T): T {
-    return this.defaulted.has(concern) ? defaults : seeded;
+  private pick<T>(kind: DecisionKind, seeded: T, defaults: T): T {
+    return this.defaulted.has(kind) ? defaults : seeded;
   }
 }

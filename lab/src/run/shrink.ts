@@ -119,8 +119,8 @@ class Shrinker {
     invariant(finding?.invariant === broken && finding.step === step, "a recorded run can be replayed");
   }
 
-  private reduce(written: RecordedRun): RecordedRun {
-    return new Reduction(this.stepBudget, this.cluster.nodes, written).reduce();
+  private reduce(recorded: RecordedRun): RecordedRun {
+    return new Reduction(this.stepBudget, this.cluster.nodes, recorded).reduce();
   }
 
   /** Runs the scenario with other seeds and fewer random decisions, to find a run that can be shrunk further. */
@@ -158,12 +158,12 @@ function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<Decision
   const counts = new Map<DecisionKind, number>();
   for (const each of entries) {
     if (each.type === "action" || !isDecision(each)) continue;
-    const concern = decisionKindOf(each);
-    counts.set(concern, (counts.get(concern) ?? 0) + 1);
+    const kind = decisionKindOf(each);
+    counts.set(kind, (counts.get(kind) ?? 0) + 1);
   }
-  const often = [...counts].flatMap(([concern, count]) => (count > RARE_DECISIONS ? [concern] : []));
+  const often = [...counts].flatMap(([kind, count]) => (count > RARE_DECISIONS ? [kind] : []));
   const without = (...kept: readonly DecisionKind[]): ReadonlySet<DecisionKind> =>
-    new Set(often.filter((concern) => !kept.includes(concern)));
+    new Set(often.filter((kind) => !kept.includes(kind)));
   const sets = [without(), ...often.map((one) => without(one))];
   for (const [i, one] of often.entries()) {
     for (const other of often.slice(i + 1)) sets.push(without(one, other));

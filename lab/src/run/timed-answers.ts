@@ -48,14 +48,14 @@ export class TimedAnswers implements Answers {
 
   next(kind: ChoiceKind, about: About): number | undefined {
     const { recorded, gone, leewayMs } = this.past;
-    const lane = recorded.get(kind, about);
-    if (lane === undefined) return undefined;
+    const answers = recorded.get(kind, about);
+    if (answers === undefined) return undefined;
     const { now } = this.clock;
-    let next = this.given.get(lane) ?? 0;
-    while (next < lane.length && lane[next]!.at < now - leewayMs) next++;
-    const answer = lane[next];
+    let next = this.given.get(answers) ?? 0;
+    while (next < answers.length && answers[next]!.at < now - leewayMs) next++;
+    const answer = answers[next];
     const isDue = answer !== undefined && answer.at <= now + leewayMs;
-    this.given.set(lane, isDue ? next + 1 : next);
+    this.given.set(answers, isDue ? next + 1 : next);
     return !isDue || answer.isDefault || gone.has(answer) ? undefined : answer.value;
   }
 }

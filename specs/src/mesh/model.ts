@@ -69,9 +69,9 @@ export class MeshModel {
 
   /** Records a write, an increment or a delete. Several writes in a row may have the same dot (change id). */
   onWrite(replica: Replica, { dot, collection, key, target }: Change, request: MeshRequest): void {
-    const place = this.keyHistoryOf(collection, key);
-    if (place === undefined) return;
-    const { writes } = place;
+    const keyHistory = this.keyHistoryOf(collection, key);
+    if (keyHistory === undefined) return;
+    const { writes } = keyHistory;
     if (request.type === "increment") {
       const { amount, expiresMs = 0 } = request;
       if (target === undefined) writes.push({ dot, value: "", expiresMs, increments: [], replacedBy: [] });
@@ -79,7 +79,7 @@ export class MeshModel {
       return;
     }
     const isShared = typeOf(collection) !== "presence" || request.type === "delete";
-    for (const old of live(place, this.historyOf(replica))) {
+    for (const old of live(keyHistory, this.historyOf(replica))) {
       // A delete removes only what its replica has, and pruning has dropped this entry there. It can still be listed
       // later, if the side of a partition that has not pruned its actor wins (mesh-R7).
       if (typeOf(collection) === "presence" && isPruned(replica.generation, old.dot.actor)) continue;
@@ -97,9 +97,9 @@ export class MeshModel {
    */
   difference(replica: Replica): string | undefined {
     const history = this.historyOf(replica);
-    for (const place of this.keys.values()) {
-      const { collection, key } = place;
-      const expected = expectedAt(place, history, replica.generation, this.sweptMs);
+    for (const keyHistory of this.keys.values()) {
+      const { collection, key } = keyHistory;
+      const expected = expectedAt(keyHistory, history, replica.generation, this.sweptMs);
       const found =
         typeOf(collection) === "counter"
           ? `${replica.store.count(collection, this.sweptMs)}`
@@ -120,9 +120,9 @@ export class MeshModel {
   }
 }
 
-function expectedAt(place: KeyHistory, history: History, generation: Generation, nowMs: number): string {
-  const type = typeOf(place.collection);
-  const writes = live(place, history).filter((write) => !hasExpired(write, nowMs));
+function expectedAt(keyHistory: KeyHistory, history: History, generation: Generation, nowMs: number): string {
+  const type = typeOf(keyHistory.collection);
+  const writes = live(keyHistory, history).filter((write) => !hasExpired(write, nowMs));
   if (type === "counter") {
     const increments = writes.flatMap((write) => write.increments).filter(({ dot }) => has(history, dot));
     return `${increments.reduce((sum, { amount }) => sum + amount, 0)}`;
