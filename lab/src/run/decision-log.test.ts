@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { maximum } from "../example/maximum-subject.ts";
 import type { Subject } from "../subject.ts";
 import { DecisionLog, decisionsOf, leaveOut, type TimeSpan } from "./decision-log.ts";
-import { runOfSeed } from "./fleet.ts";
+import { runOfSeed } from "./seeds.ts";
 import { token } from "./intervention.ts";
 import { play } from "./play.ts";
 

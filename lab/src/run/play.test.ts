@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { maximum } from "../example/maximum-subject.ts";
 import type { Subject } from "../subject.ts";
 import { RunDigest } from "./digest.ts";
-import { runOfSeed } from "./fleet.ts";
+import { runOfSeed } from "./seeds.ts";
 import { token } from "./intervention.ts";
 import { Play, play, type Spectator } from "./play.ts";
 import { decodeRun, LISTED, type Run, RunError } from "./run.ts";

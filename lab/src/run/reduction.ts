@@ -16,14 +16,14 @@ import { LISTED, type Run } from "./run.ts";
 import { answersOf, type Past } from "./timed-answers.ts";
 
 /** A recorded failing run. */
-export interface RecordedRun {
+export interface Recording {
   /** The run as a list of its decisions. */
   readonly run: Run;
   readonly finding: Finding;
   readonly entries: readonly Entry[];
 }
 
-export function recordedRun(run: Run, { decisions, entries }: Outcome, finding: Finding): RecordedRun {
+export function recordingOf(run: Run, { decisions, entries }: Outcome, finding: Finding): Recording {
   const list = { ...run, scenario: LISTED, interventions: decisions, until: finding.atMs };
   return { run: list, finding, entries };
 }
@@ -60,12 +60,12 @@ export class Reduction {
   private readonly stepBudget: StepBudget;
   private readonly nodes: readonly NodeId[];
   private readonly maxSteps: number;
-  private best: RecordedRun;
+  private best: Recording;
   private recorded: Past["recorded"];
   private alignment: Alignment = "counted";
 
   /** @param stepBudget - The budget for replays. */
-  constructor(stepBudget: StepBudget, nodes: readonly NodeId[], found: RecordedRun) {
+  constructor(stepBudget: StepBudget, nodes: readonly NodeId[], found: Recording) {
     this.stepBudget = stepBudget;
     this.nodes = nodes;
     this.maxSteps = Math.min(found.finding.step * SLACK, BUDGET);
@@ -74,7 +74,7 @@ export class Reduction {
   }
 
   /** Returns the smallest run found with the same violation. */
-  reduce(): RecordedRun {
+  reduce(): Recording {
     let unchangedRounds = 0;
     for (let round = 0; unchangedRounds < ALIGNMENTS.length && !this.stepBudget.isSpent; round++) {
       const before = this.best;
@@ -201,7 +201,7 @@ export class Reduction {
   }
 
   /** Simulates a candidate run. Returns its recording if it violates the same invariant, and `undefined` otherwise. */
-  private played(entries: readonly Entry[], until: number, gone: ReadonlySet<Entry> = NOTHING): RecordedRun | undefined {
+  private played(entries: readonly Entry[], until: number, gone: ReadonlySet<Entry> = NOTHING): Recording | undefined {
     if (this.stepBudget.isSpent) return undefined;
     const { alignment } = this;
     const list = decisionsOf(entries, gone);
@@ -216,16 +216,16 @@ export class Reduction {
     // The attempt has failed as wanted, so simulate it again and record it. The first simulation was not recorded,
     // because recording takes longer than simulating.
     const outcome = this.stepBudget.play(run, { ...options, record: true });
-    return outcome.finding && recordedRun(run, outcome, outcome.finding);
+    return outcome.finding && recordingOf(run, outcome, outcome.finding);
   }
 
-  private keepIfSmaller(played: RecordedRun | undefined): boolean {
+  private keepIfSmaller(played: Recording | undefined): boolean {
     if (played === undefined || played.run.interventions.length >= this.size) return false;
     this.keep(played);
     return true;
   }
 
-  private keep(played: RecordedRun): void {
+  private keep(played: Recording): void {
     this.best = played;
     this.recorded = answersOf(this.nodes, played.entries);
   }

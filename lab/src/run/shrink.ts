@@ -13,7 +13,7 @@ import { type Entry, isDecision } from "./decision-log.ts";
 import { type DecisionKind, decisionKindOf } from "./intervention.ts";
 import { type Finding, type Outcome, play, type PlayOptions } from "./play.ts";
 import { StepBudget } from "./step-budget.ts";
-import { Reduction, type RecordedRun, recordedRun } from "./reduction.ts";
+import { Reduction, type Recording, recordingOf } from "./reduction.ts";
 import { LISTED, type Run } from "./run.ts";
 
 export interface Shrunk {
@@ -68,7 +68,7 @@ export function shrink(subject: Subject, run: Run, options: ShrinkOptions = {}):
 export function listed(subject: Subject, run: Run): { readonly run: Run; readonly outcome: Outcome } {
   const outcome = play(subject, run, { record: true });
   invariant(outcome.finding !== undefined, "only a failing run is recorded");
-  return { run: recordedRun(run, outcome, outcome.finding).run, outcome };
+  return { run: recordingOf(run, outcome, outcome.finding).run, outcome };
 }
 
 class Shrinker {
@@ -77,8 +77,8 @@ class Shrinker {
   private readonly budget: number;
   private readonly stepBudget: StepBudget;
   /** The original failing run, recorded as a list of decisions. */
-  private readonly found: RecordedRun;
-  private best: RecordedRun;
+  private readonly found: Recording;
+  private best: Recording;
   /**
    * Identifies the runs that have already been shrunk, by seed and number of steps, so that none is shrunk twice. Two
    * attempts give the same run if they differ only in a kind of randomness that never occurs.
@@ -91,7 +91,7 @@ class Shrinker {
     this.budget = budget;
     this.stepBudget = new StepBudget(subject, budget);
     const { run: list, outcome } = listed(subject, run);
-    this.found = recordedRun(list, outcome, outcome.finding!);
+    this.found = recordingOf(list, outcome, outcome.finding!);
     this.best = this.found;
     this.replay();
   }
@@ -119,8 +119,8 @@ class Shrinker {
     invariant(finding?.invariant === broken && finding.step === step, "a recorded run can be replayed");
   }
 
-  private reduce(recorded: RecordedRun): RecordedRun {
-    return new Reduction(this.stepBudget, this.cluster.nodes, recorded).reduce();
+  private reduce(recording: Recording): Recording {
+    return new Reduction(this.stepBudget, this.cluster.nodes, recording).reduce();
   }
 
   /** Runs the scenario with other seeds and fewer random decisions, to find a run that can be shrunk further. */
@@ -145,7 +145,7 @@ class Shrinker {
     this.reduced.add(name);
     const outcome = this.stepBudget.play(run, { ...options, record: true });
     invariant(outcome.finding?.invariant === broken, "a repeated run has the same result");
-    const small = this.reduce(recordedRun(run, outcome, outcome.finding));
+    const small = this.reduce(recordingOf(run, outcome, outcome.finding));
     if (small.run.interventions.length < this.best.run.interventions.length) this.best = small;
   }
 }

@@ -253,9 +253,9 @@ export abstract class CommitNode implements AtomicCommit {
     this.announce(ctx, tx, outcome, tally, toNotify);
   }
 
-  protected announce(ctx: Ctx, tx: TxId, outcome: Outcome, tally: Tally | undefined, toNotify: readonly NodeId[]): void {
+  protected announce(ctx: Ctx, tx: TxId, outcome: Outcome, tally: Tally | undefined, to: readonly NodeId[]): void {
     if (tally !== undefined) ctx.reply(tally.request, { type: "outcome", tx, outcome });
-    for (const node of toNotify) ctx.send(node, { type: "decide", tx, outcome });
+    for (const node of to) ctx.send(node, { type: "decide", tx, outcome });
   }
 
   /** Whether participants must acknowledge this outcome. If so, the deciding node stores it until all of them have. */

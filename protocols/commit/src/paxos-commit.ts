@@ -236,13 +236,13 @@ export class PaxosCommit extends CommitNode {
     tx: TxId,
     outcome: Outcome,
     tally: Tally | undefined,
-    toNotify: readonly NodeId[],
+    to: readonly NodeId[],
   ): void {
     if (tally !== undefined) ctx.replyEagerly(tally.request, { type: "outcome", tx, outcome });
     // With the `fast` option, the acceptors tell the participants of a commit directly, so nothing needs to be sent
     // here.
     if (this.fast && tally !== undefined && outcome === "committed") return;
-    for (const node of toNotify) ctx.sendEagerly(node, { type: "decide", tx, outcome });
+    for (const node of to) ctx.sendEagerly(node, { type: "decide", tx, outcome });
   }
 
   protected override onDecide(ctx: Ctx, from: NodeId, tx: TxId, outcome: Outcome): void {

@@ -12,7 +12,7 @@ import { GOSSIP } from "./gossip.ts";
 import { LOCKS } from "./locks.ts";
 import { LOGS } from "./logs.ts";
 import { type Measured, NODES } from "./measured.ts";
-import { interruption, milliseconds } from "./tables.ts";
+import { downtime, milliseconds } from "./tables.ts";
 
 export interface Family {
   readonly name: string;
@@ -50,7 +50,7 @@ export function familyText({ protocols, operation }: Family): string {
       row("latency, distant client", ({ latency }) => milliseconds(latency(NODES).distantMs)),
       row("time to reach all nodes", ({ latency }) => milliseconds(latency(NODES).everywhereMs)),
       row("crashes tolerated", ({ toleratedCrashes }) => `${toleratedCrashes(NODES)}`),
-      row("downtime after a crash", interruption),
+      row("downtime after a crash", downtime),
     ],
   );
 }

@@ -269,7 +269,7 @@ export class LostIsAbsent extends Zab {
 }
 
 class AlwaysIntact extends History {
-  override get isWhole(): boolean {
+  override get isIntact(): boolean {
     return true;
   }
 }
@@ -280,13 +280,13 @@ export class LeadsWithLostEntries extends Zab {
 
 export class TruncatesAfterLostEntry extends Zab {
   protected override onLeaderInfo(ctx: Ctx, from: NodeId, m: Message<"leaderInfo">): void {
-    if (!this.log.isWhole) this.truncate(ctx, this.log.knownIndex);
+    if (!this.log.isIntact) this.truncate(ctx, this.log.knownIndex);
     super.onLeaderInfo(ctx, from, m);
   }
 }
 
 export class BelievesOneNode extends Zab {
   protected override onAbsent(ctx: Ctx): void {
-    if (!this.log.isWhole) this.truncate(ctx, this.log.knownIndex);
+    if (!this.log.isIntact) this.truncate(ctx, this.log.knownIndex);
   }
 }

@@ -1,6 +1,7 @@
 /** A lock without waiting: acquire and release both return whether they succeeded. */
 
 import type { Model, Traits } from "../model.ts";
+import { register } from "./register.ts";
 
 export interface LockOp {
   readonly type: "acquire" | "release";
@@ -23,14 +24,7 @@ export const lock: Model<string | null, LockOp> = {
     return op.type === "acquire" ? op.owner : null;
   },
 
-  hash(state: string | null): number {
-    if (state === null) return 0;
-    let hash = 1;
-    for (let i = 0; i < state.length; i++) {
-      hash = Math.imul(hash ^ state.charCodeAt(i), 0x01000193);
-    }
-    return hash;
-  },
+  hash: (state: string | null): number => register.hash(state),
 
   equal: (a: string | null, b: string | null): boolean => a === b,
 

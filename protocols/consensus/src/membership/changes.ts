@@ -18,7 +18,7 @@ export type MembershipChange =
    * Adds a node, which starts as a learner. With `as: "voter"`, it is promoted once it has caught up, which a
    * `configuration` output reports.
    */
-  | ({ readonly type: "add"; readonly node: NodeId; readonly as: "learner" | "voter" } & MemberOptions)
+  | ({ readonly type: "add"; readonly as: "learner" | "voter" } & MemberOptions)
   /** A learner becomes a voter. Refused while it lags. */
   | { readonly type: "promote"; readonly node: NodeId }
   /** A voter becomes a learner. */
@@ -28,10 +28,11 @@ export type MembershipChange =
   /** Makes `voters` the only voters: learners among them are promoted, and other voters are removed. */
   | { readonly type: "replace"; readonly voters: readonly NodeId[] }
   /** Changes the address or the priority of a member. */
-  | ({ readonly type: "describe"; readonly node: NodeId } & MemberOptions);
+  | ({ readonly type: "describe" } & MemberOptions);
 
-/** A member's address and priority. An omitted field keeps its current value, or takes the default for a new member. */
+/** A member with its address and priority. An omitted field keeps its current value, or takes the default for a new member. */
 interface MemberOptions {
+  readonly node: NodeId;
   readonly address?: string | undefined;
   readonly priority?: number | undefined;
 }
@@ -189,7 +190,7 @@ export function withoutOutgoing(configuration: Configuration): Configuration {
   return frozen({ ...configuration, outgoing: [] });
 }
 
-function described(now: Configuration, { node, address, priority }: { readonly node: NodeId } & MemberOptions): Configuration {
+function described(now: Configuration, { node, address, priority }: MemberOptions): Configuration {
   const before = traitsOf(now, node);
   const after = { node, address: address ?? before.address, priority: priority ?? before.priority };
   const others = now.traits.filter((one) => one.node !== node);

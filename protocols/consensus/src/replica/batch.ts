@@ -41,6 +41,9 @@ export interface Batch {
   readonly items: readonly Item[];
 }
 
+/** The fields that identify a batch. */
+export type BatchId = Pick<Batch, "client" | "incarnation" | "sequence">;
+
 /** This codec is written by hand for speed, because every node encodes or decodes each command several times. */
 const itemCodec: Codec<Item> = {
   write(writer, { session, sequence, command }) {

@@ -144,7 +144,7 @@ function responseText<L extends LogVocabulary, P extends OrderedLog<L>, R>(
     case "valueLost":
       return `not proposed: ${r.reason}`;
     case "readiness":
-      return r.hasMajority ? "a majority is ready" : `no majority is ready: not ${[...r.absent, ...r.unready].join(", ")}`;
+      return r.hasMajority ? "majority ready" : `no majority ready: not ${[...r.absent, ...r.unready].join(", ")}`;
     case "noted":
       return "noted";
     case "checkpointed":

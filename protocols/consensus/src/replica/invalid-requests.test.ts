@@ -18,7 +18,14 @@ type TestVocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
 
 const NODES = ["a", "b", "c"];
 const item = { session: "", sequence: 0, command: new Uint8Array([1]) };
-const batch = encode(batchCodec, { client: "a", incarnation: 1, sequence: 1, acknowledged: 0, timeMs: 0, items: [item] });
+const batch = encode(batchCodec, {
+  client: "a",
+  incarnation: 1,
+  sequence: 1,
+  acknowledged: 0,
+  timeMs: 0,
+  items: [item],
+});
 
 /** A replica that reacts to a `checkpoint` request by sending `messages` to all nodes. */
 class Misbehaving extends Replica<VirtualLogVocabulary, number> {

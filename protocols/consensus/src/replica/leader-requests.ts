@@ -9,6 +9,8 @@ import type { NodeId, RequestId } from "@quorate/kernel";
 import type { LogResponse } from "../log/ordered-log.ts";
 import type { LeaderRequest, LeaderResponse, PartContext, ReplicaPeerMessage } from "./messages.ts";
 
+type ResponseMessage = Extract<ReplicaPeerMessage, { type: "leaderResponse" }>;
+
 /** The origin of a request: a user of this node, or another node. */
 export type Requester =
   | { readonly type: "local"; readonly id: RequestId }
@@ -57,7 +59,7 @@ export class LeaderRequests {
     return true;
   }
 
-  onResponse(ctx: PartContext, incarnation: number, message: Extract<ReplicaPeerMessage, { type: "leaderResponse" }>): void {
+  onResponse(ctx: PartContext, incarnation: number, message: ResponseMessage): void {
     const id = this.forwarded.get(message.number);
     if (id === undefined || incarnation !== message.incarnation) return;
     this.forwarded.delete(message.number);

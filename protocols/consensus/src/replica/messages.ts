@@ -271,7 +271,12 @@ export type ReplicaPeerMessage =
    * Forwards a request that only the leader can serve. The leader's response repeats `incarnation` and `number`, so that it
    * can be matched with the request.
    */
-  | { readonly type: "leaderRequest"; readonly incarnation: number; readonly number: number; readonly request: LeaderRequest }
+  | {
+      readonly type: "leaderRequest";
+      readonly incarnation: number;
+      readonly number: number;
+      readonly request: LeaderRequest;
+    }
   | {
       readonly type: "leaderResponse";
       readonly incarnation: number;

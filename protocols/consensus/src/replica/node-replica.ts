@@ -207,7 +207,8 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
       // Answer without waiting for the disk, because the answer promises nothing.
       return ctx.sendEagerly(from, { ...message, type: "readinessReply", isReady: this.isReady });
     }
-    if (message.type === "readinessReply" && message.incarnation === this.incarnation) return this.readiness.onReply(ctx, from, message);
+    if (message.type === "readinessReply" && message.incarnation === this.incarnation)
+      return this.readiness.onReply(ctx, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);

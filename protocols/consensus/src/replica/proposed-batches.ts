@@ -5,7 +5,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Batch } from "./batch.ts";
+import type { BatchId } from "./batch.ts";
 
 interface Proposed {
   readonly incarnation: number;
@@ -33,7 +33,7 @@ export class ProposedBatches {
    * batch, but drops further copies while the same batch is missing.
    * @param executed - Sequence number of the last executed batch from that node and incarnation.
    */
-  admits({ client, incarnation, sequence }: Pick<Batch, "client" | "incarnation" | "sequence">, executed: number): boolean {
+  admits({ client, incarnation, sequence }: BatchId, executed: number): boolean {
     const proposed = this.of(client, incarnation);
     const last = Math.max(executed, proposed.last);
     if (sequence <= last) return false;

@@ -31,7 +31,14 @@ export class ReadinessChecks {
   private readonly pending: Map<RequestId, Pending> = new Map();
 
   /** Asks the members whether they are ready. The request `id` is answered as soon as enough of them are. */
-  begin(ctx: Ctx, incarnation: number, id: RequestId, { members, needed }: Check, isReady: boolean, ticks: number): void {
+  begin(
+    ctx: Ctx,
+    incarnation: number,
+    id: RequestId,
+    { members, needed }: Check,
+    isReady: boolean,
+    ticks: number,
+  ): void {
     const check = { members, needed, answers: new Map([[ctx.self, isReady]]), ticks };
     this.pending.set(id, check);
     if (!this.conclude(ctx, id, check)) ask(ctx, incarnation, id, check);
@@ -66,5 +73,6 @@ export class ReadinessChecks {
 
 function ask(ctx: Ctx, incarnation: number, round: RequestId, { members, answers }: Pending): void {
   // Send without waiting for the disk, because this only asks a question.
-  for (const member of members) if (!answers.has(member)) ctx.sendEagerly(member, { type: "readinessCheck", incarnation, round });
+  for (const member of members)
+    if (!answers.has(member)) ctx.sendEagerly(member, { type: "readinessCheck", incarnation, round });
 }

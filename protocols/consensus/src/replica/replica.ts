@@ -33,7 +33,7 @@ import {
   type OrderedLog,
   type Rejected,
 } from "../log/ordered-log.ts";
-import { type Batch, type Item, itemOf, readBatch } from "./batch.ts";
+import { type BatchId, type Item, itemOf, readBatch } from "./batch.ts";
 import { Compaction, VALUES_POLL_MS } from "./compaction.ts";
 import { checkedConfig, type ReplicaConfig } from "./config.ts";
 import { Execution } from "./execution.ts";
@@ -386,7 +386,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     }
   }
 
-  private propose(ctx: Ctx<L, R>, batch: Pick<Batch, "client" | "incarnation" | "sequence">, data: Uint8Array): void {
+  private propose(ctx: Ctx<L, R>, batch: BatchId, data: Uint8Array): void {
     // Apply backpressure while the state machine has a large backlog. The leader drops the batch, and the node that
     // sent it will send it again (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;

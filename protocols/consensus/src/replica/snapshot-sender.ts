@@ -9,7 +9,14 @@ import type { NodeId } from "@quorate/kernel";
 import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary } from "../log/ordered-log.ts";
 import { PROBE, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
-import { canOpen, type OpenedSnapshot, openSnapshot, type SnapshotOrigin, OutgoingTransfer, type LiveValues } from "./outgoing-transfer.ts";
+import {
+  canOpen,
+  type OpenedSnapshot,
+  openSnapshot,
+  type SnapshotOrigin,
+  OutgoingTransfer,
+  type LiveValues,
+} from "./outgoing-transfer.ts";
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;

@@ -380,7 +380,7 @@ function expired(): CellResult {
   return refused("expired", "the session has ended");
 }
 
-function forbidden(right: Right, path: string): Refused {
+export function forbidden(right: Right, path: string): Refused {
   return refused("permission", `the ACL of ${path} does not grant the right "${right}"`);
 }
 

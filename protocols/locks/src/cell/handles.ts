@@ -128,7 +128,7 @@ export class Handles {
   }
 }
 
-function keyOf(session: string, number: number): string {
+export function keyOf(session: string, number: number): string {
   return `${session}/${number}`;
 }
 

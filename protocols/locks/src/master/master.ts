@@ -20,6 +20,7 @@ import type { Cell } from "../cell/cell.ts";
 import { type CellOp, commandCodec, type OpenOp } from "../cell/commands.ts";
 import type { CellEvent } from "../cell/events.ts";
 import type { Files } from "../cell/files.ts";
+import { keyOf } from "../cell/handles.ts";
 import { parentOf } from "../cell/paths.ts";
 import { type CellResult, refused } from "../cell/results.ts";
 import { BlockedChanges } from "./blocked-changes.ts";
@@ -530,10 +531,6 @@ function ephemeralFrom(files: Files, path: string): readonly string[] {
 /** A file, and the directories that may disappear if it is deleted. */
 function removedWith(files: Files, path: string): readonly string[] {
   return [path, ...ephemeralFrom(files, parentOf(path))];
-}
-
-function keyOf(session: string, handle: number): string {
-  return `${session}/${handle}`;
 }
 
 function keysOf({ session, handle }: OpenOp): readonly string[] {

@@ -1,7 +1,7 @@
 /** Answers to reads, from the state of the cell. */
 
 import { isAllowed } from "../cell/access.ts";
-import type { Cell } from "../cell/cell.ts";
+import { type Cell, forbidden } from "../cell/cell.ts";
 import { isCurrent } from "../cell/locks.ts";
 import type { FileNode } from "../cell/records.ts";
 import { refused } from "../cell/results.ts";
@@ -24,14 +24,14 @@ export function view(cell: Cell, epoch: number, read: Read, isCacheable: boolean
       if (node === undefined) {
         return { type: "file", epoch, isCacheable, stat: undefined, contents: NO_CONTENTS };
       }
-      if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden(read.path);
+      if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden("read", read.path);
       const { contents } = node;
       return { type: "file", epoch, isCacheable, stat: statOf(node), contents };
     }
     case "list": {
       const node = cell.files.get(read.path);
       if (node?.isDirectory !== true) return refused("notFound", `${read.path} is not a directory`);
-      if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden(read.path);
+      if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden("read", read.path);
       return {
         type: "listing",
         children: cell.files.in(read.path).map((child) => listed(cell, child, read.principals)),
@@ -60,8 +60,4 @@ function statOf(node: FileNode): Stat {
   const { checksum, contents, acl } = node;
   const generations = { instance, contentGeneration, aclGeneration };
   return { path, isDirectory, isEphemeral, ...generations, checksum, length: contents.length, acl };
-}
-
-function forbidden(path: string): Answer {
-  return refused("permission", `the ACL of ${path} does not grant the right "read"`);
 }

@@ -3,7 +3,7 @@
  * the nodes decide differently.
  */
 
-import { quorumMove } from "@quorate/commit";
+import { quorumStep } from "@quorate/commit";
 import { threePhase } from "@quorate/specs/three-phase";
 
 import type { Display } from "../display.ts";
@@ -30,7 +30,7 @@ export const display: Display<CommitView> = commitDisplay({
   isBlocked(frame, node, doubt) {
     if (frame.settings["quorum"] === 0) return false;
     const states = reachedStates(frame, node, doubt);
-    return states !== undefined && quorumMove(states, doubt.participants.length, true).type === "wait";
+    return states !== undefined && quorumStep(states, doubt.participants.length, true).type === "wait";
   },
   blocking: "A participant that cannot reach a quorum keeps its locks, because the others might decide either way.",
   goals: [

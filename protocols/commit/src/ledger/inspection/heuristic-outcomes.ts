@@ -41,7 +41,12 @@ const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
  * Adds heuristic outcomes (branches that ended against the decision) to a listing of transactions. Participants that
  * did not answer when the listing was made are skipped.
  */
-export function* withHeuristics(listing: Listing, ledger: string, timers: Timers, participants: Resources): Task<Listing> {
+export function* withHeuristics(
+  listing: Listing,
+  ledger: string,
+  timers: Timers,
+  participants: Resources,
+): Task<Listing> {
   const problems = { ...listing.problems };
   const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
   const read = function* <T>(name: string, query: (at: Resource) => Task<readonly T[]>): Task<readonly T[]> {
@@ -95,7 +100,7 @@ export function* forgetHeuristics(participants: Resources, tx: TxId, timers: Tim
  * @param markers - Rows of the database `name` that name the participant `other`.
  * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
-function* compare(name: string, markers: readonly Marker[], other: Resource, nowMs: number): Task<readonly Heuristic[]> {
+function* compare(name: string, markers: readonly Marker[], other: Resource, nowMs: number): Task<Heuristic[]> {
   // The transactions that `other` should have prepared or committed. Each maps to what is reported if `other` turns
   // out to have done neither.
   const expected = new Map<TxId, Heuristic>();

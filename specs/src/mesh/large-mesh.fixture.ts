@@ -2,11 +2,9 @@
 
 import { type NodeId, Writer } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
-import { collectionOf, meshMessageCodec, MeshNode, type MeshRequest, type MeshVocabulary } from "@quorate/mesh";
+import { meshMessageCodec, MeshNode, type MeshRequest, type MeshVocabulary } from "@quorate/mesh";
 
-const SET = collectionOf("set", "users");
-
-export class MeshCrowd {
+export class LargeMesh {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<MeshVocabulary, MeshNode>;
   /** The bytes sent so far, by message type. It is only defined while {@link measure} runs. */
@@ -60,15 +58,6 @@ export class MeshCrowd {
 
   request(node: NodeId, request: MeshRequest): void {
     this.simulation.request(node, request, () => {});
-  }
-
-  add(node: NodeId, key: string): void {
-    this.request(node, { type: "write", collection: SET, key, value: "" });
-  }
-
-  /** Returns how many of the elements from {@link add} have reached a member. */
-  elementsAt({ replica }: MeshNode): number {
-    return replica.store.size(SET);
   }
 
   /** Runs until the condition holds for all members. Returns the time that it took. @throws Error after five minutes. */
