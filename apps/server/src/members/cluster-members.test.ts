@@ -162,7 +162,7 @@ test("a removal is checked again if another member was removed after the readine
   group.running = ["n1", "n2", "n3"];
   let calls = 0;
   group.onReadinessCheck = () => {
-    // The first readiness check checks all groups, and the second comes right before the change.
+    // The first readiness check covers all groups, and the second comes right before the change.
     if (++calls !== 2) return;
     group.members = group.members.filter(({ node }) => node !== "n2");
     group.configurationIndex++;

@@ -60,7 +60,7 @@ const PASSING_MS = 3000;
 const RETRY_MS = 100;
 const TRANSFER_MS = 2000;
 /** A readiness check ends by itself. This limit is only for a group that has not started, and so never begins one. */
-const ROLL_CALL_MS = 60_000;
+const READINESS_MS = 60_000;
 
 const PASSING: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);
 /** Errors which show that a consensus group has already applied the requested membership change. */
@@ -209,7 +209,7 @@ export class ClusterMembers {
       return { refusal: { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` } };
     }
     if (this.options.checksRemovals === false) return {};
-    const { basedOn, shortfall } = await checkMajority(group, node, [{ type: "remove", node }], ROLL_CALL_MS);
+    const { basedOn, shortfall } = await checkMajority(group, node, [{ type: "remove", node }], READINESS_MS);
     if (shortfall === undefined) return { basedOn };
     const hasLeader = group.status().leader !== undefined;
     const reason = hasLeader
