@@ -40,7 +40,7 @@ export type {
   SerfVocabulary,
 } from "./serf/vocabulary.ts";
 export { Serf } from "./serf/serf.ts";
-export type { Admission } from "./swim/config.ts";
+export type { JoinPolicy } from "./swim/config.ts";
 export { checkConfig, lan, local, type SwimConfig, type SwimIdentity, wan } from "./swim/config.ts";
 export { type DetectionBounds, detectionBounds } from "./swim/detection-bounds.ts";
 export {

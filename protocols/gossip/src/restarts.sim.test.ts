@@ -103,7 +103,7 @@ function* batchRestarts(seed: number) {
 }
 
 // Now and then a member fetches the Lamport times from one that is still fetching them, and has to wait for a periodic push/pull.
-test("after at least 98 of 100 batch restarts, a member is heard as soon as the lists are full", () => {
+test("after at least 98 of 100 batch restarts, a member's events arrive as soon as all member lists are complete", () => {
   const mute: string[] = [];
   let runs = 0;
   for (let seed = 1; seed <= 8; seed++) {
@@ -138,7 +138,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     }
   });
 
-  test(`members that restart with their seeds get nothing old, and are heard (seed ${seed})`, () => {
+  test(`members that restart with their seeds receive no old events, and their own events arrive (seed ${seed})`, () => {
     for (const { what, all, sender, heard, run, send } of batchRestarts(seed)) {
       run(120_000);
       send("new", sender);

@@ -49,10 +49,10 @@ function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   for (const [field, value] of settings) {
     if (typeof swim[field] === "number") swim[field] = Number(value);
   }
-  const admission: SerfConfig["admission"] = cluster === undefined ? { type: "any" } : { type: "tagged", tags };
+  const joinPolicy: SerfConfig["joinPolicy"] = cluster === undefined ? { type: "any" } : { type: "tagged", tags };
   // The cast is safe because the loop above does not change the type of any field.
   const base = swim as unknown as ReturnType<typeof lan>;
-  return new Serf(serfDefaults(base, { coordinates: false, tags, admission, snapshot: settings.has("snapshot") }));
+  return new Serf(serfDefaults(base, { coordinates: false, tags, joinPolicy, snapshot: settings.has("snapshot") }));
 }
 
 /** Creates the adapter that runs Serf in scripts. Each script needs its own. */

@@ -95,7 +95,7 @@ async function retryJoin(service: SerfService, settings: AgentSettings, end: (en
   for (let attempt = 1; ; attempt++) {
     try {
       await service.agent.join(places, replay);
-      return await service.agent.keepSeeds(places);
+      return await service.agent.watchSeeds(places);
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
       if (most > 0 && attempt > most) return end({ isExpected: false, reason: "maximum retry join attempts made" });

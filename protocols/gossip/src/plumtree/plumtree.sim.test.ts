@@ -105,7 +105,7 @@ test("every node delivers every message once, and few payloads are soon received
 
 // With 5 % of all packets lost, a tree alone would miss some nodes with nearly every message. Ids can be lost too, so a
 // rare miss remains.
-test("ids repair the loss of payloads", () => {
+test("IHAVE and GRAFT repair the loss of payloads", () => {
   let incomplete = 0;
   for (let seed = 0; seed < 20; seed++) {
     const overlay = grow(60, seed, 50);

@@ -18,7 +18,7 @@ test("many messages of one time displace older ones, which are then rejected", (
   assert.ok(!recent.add(clock, 7, "flood 0", same));
 });
 
-test("a slot holds the messages of its latest time", () => {
+test("a slot of the buffer keeps only the messages of its latest Lamport time", () => {
   const clock = new LamportClock();
   const recent = new RecentMessages<string>(4);
   clock.witness(6);

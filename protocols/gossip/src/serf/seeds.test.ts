@@ -7,7 +7,7 @@ function streams(harness: SerfHarness): readonly string[] {
   return harness.streams().map(({ to, message }) => `${message.type} ${to}`);
 }
 
-test("a node pings only the seeds that it misses, and none once it leaves", () => {
+test("a node pings only the seeds that are not in its member list, and none once it leaves", () => {
   const harness = serfHarness(["b"]);
   harness.request({ type: "setSeeds", addresses: ["a", "b", "s"] });
   harness.fire("seeds");
@@ -19,7 +19,7 @@ test("a node pings only the seeds that it misses, and none once it leaves", () =
   assert.deepEqual(streams(harness), ["streamAck x"]);
 });
 
-test("only a node that has never had company joins a seed that answers, because others leave that to the seed", () => {
+test("a node joins a seed that answers its ping only if it knows no other member", () => {
   for (const others of [[], ["b"]]) {
     const harness = serfHarness(others);
     harness.request({ type: "setSeeds", addresses: ["s"] });

@@ -295,7 +295,7 @@ test("a push/pull advances the clocks, and delivers the events that gossip lost 
   }
 });
 
-test("a node in a small group exchanges states with the sender of a packet that adds a member", () => {
+test("a node in a small cluster exchanges states with the sender of a packet that adds a member", () => {
   for (const [size, member, expected] of [
     [2, "new", ["pushPull m0"]],
     [32, "new", ["pushPull m0"]],
@@ -311,7 +311,7 @@ test("a node in a small group exchanges states with the sender of a packet that 
   }
 });
 
-test("a newcomer whose name is taken asks once, with the cluster's time for queries", () => {
+test("a joining node whose name is taken sends one conflict query, with the cluster's Lamport time", () => {
   const harness = serfHarness(["b"]);
   const twin = { ...harness.member("a")!, address: "twin" };
   exchange(harness, { queryLTime: 600 }, [twin]);

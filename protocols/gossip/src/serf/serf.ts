@@ -53,7 +53,7 @@ type Ctx = Context<SerfVocabulary>;
  * A node that lists more present members than this fetches no Lamport times (gossip-G52). In a large cluster, a push/pull at
  * every member for every join would cost too much.
  */
-const GROUP_MAX = 32;
+const SMALL_CLUSTER = 32;
 
 /**
  * A Serf node: SWIM membership plus tags, user events and queries.
@@ -125,7 +125,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     this.swim.onMessage(this.inner(ctx), from, message);
     // Gossip brings members, but not their Lamport times. If they are the cluster from before this node's restart, they would
     // drop its events and queries as old. So fetch the times from the node that has told of them (gossip-G52).
-    if (message.type === "packet" && members.present > before && before <= GROUP_MAX) {
+    if (message.type === "packet" && members.present > before && before <= SMALL_CLUSTER) {
       this.swim.pushPull(this.inner(ctx), { address: from, purpose: "repair" });
     }
     // The query waits until the whole message is merged, because the members would drop one with an old Lamport time.
@@ -360,7 +360,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Pings one of the seeds that this node misses, and leaves it to that seed whether it comes back (gossip-G49). Nobody
+   * Pings one of the seeds that are not in the member list. That seed then decides whether to rejoin (gossip-G49). Nobody
    * reconnects to a member that has left, so seeds that restart and know only each other would otherwise stay apart. The ping
    * goes over a stream, because the ack of a packet would carry the seed's gossip. Each member of a larger cluster pings less often.
    */

@@ -133,7 +133,8 @@ export interface SwimConfig {
   /** Maximum number of members in the table. */
   readonly membersMax: number;
 
-  readonly admission: Admission;
+  /** Which nodes may become members. By default, any may. */
+  readonly joinPolicy: JoinPolicy;
 
   /** Maximum size of a packet in bytes, not counting the driver's overhead for checksum and encryption. */
   readonly packetBytes: number;
@@ -172,7 +173,7 @@ const LAN: Omit<SwimConfig, "name" | "wire"> = {
   deadNodeReclaimMs: 0,
   leavePropagationMs: 1000,
   membersMax: 65_536,
-  admission: { type: "any" },
+  joinPolicy: { type: "any" },
   packetBytes: 1400,
   initialMembers: undefined,
 };
@@ -268,7 +269,7 @@ export function checkConfig(config: SwimConfig): void {
   if (!(config.packetBytes >= 1024)) wrong("packetBytes", "be at least 1024");
 }
 
-export type Admission =
+export type JoinPolicy =
   | { readonly type: "any" }
   /** Admits only members that have all of these tags. This keeps two clusters with overlapping addresses apart. */
   | { readonly type: "tagged"; readonly tags: Tags }

@@ -8,7 +8,7 @@
 
 import { type Context, invariant } from "@quorate/kernel";
 
-import { refusalOf } from "./admission.ts";
+import { refusalOf } from "./join-policy.ts";
 import { Awareness } from "./awareness.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import type { SwimConfig } from "./config.ts";

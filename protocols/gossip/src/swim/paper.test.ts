@@ -165,7 +165,7 @@ test("§4.2 a higher incarnation ends a suspicion", () => {
   assert.ok(!harness.timers.has("suspicion:b"));
 });
 
-test("§4.2 an equal incarnation does not", () => {
+test("§4.2 an equal incarnation does not end a suspicion", () => {
   const harness = swimHarness(["b", "c"]);
   harness.receive("c", suspect("b", "c"));
   harness.receive("b", aliveMessage("b", 1));

@@ -18,7 +18,7 @@ import { type Context, type Process, type RequestId, unreachable } from "@quorat
 import type { Coordinate } from "../coordinates/coordinate.ts";
 import type { FailureDetector } from "../detector.ts";
 import { digits } from "../logarithm.ts";
-import { firstRefusal } from "./admission.ts";
+import { firstRefusal } from "./join-policy.ts";
 import { checkConfig, type SwimConfig } from "./config.ts";
 import { type Address, isPresent, type MemberRecord, META_BYTES, type Name, supports } from "./member.ts";
 import { MemberStates, wasStalled } from "./member-state.ts";

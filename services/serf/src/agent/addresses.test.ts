@@ -20,7 +20,7 @@ test("addresses may omit the port or the host", () => {
   }
 });
 
-test("places to join are resolved to addresses; failures are reported", async () => {
+test("the targets of a join are resolved to addresses; failures are reported", async () => {
   const { addresses, failures } = await resolveJoin(
     ["127.0.0.1", "name/127.0.0.1:7946", "[::1]:5", "10.0.0.1:x"],
     7946,

@@ -39,17 +39,17 @@ export interface Resolved {
  * Resolves the targets of a join to all their IP addresses. As in memberlist, a target may also be written
  * `name/host:port`.
  */
-export async function resolveJoin(places: readonly string[], defaultPort: number): Promise<Resolved> {
+export async function resolveJoin(targets: readonly string[], defaultPort: number): Promise<Resolved> {
   const addresses: GossipAddress[] = [];
   const failures: JoinFailure[] = [];
-  for (const place of places) {
+  for (const target of targets) {
     try {
-      const { host, port } = parseAddress(place.slice(place.indexOf("/") + 1), defaultPort);
+      const { host, port } = parseAddress(target.slice(target.indexOf("/") + 1), defaultPort);
       const found = await resolver.addressesOf(host);
       addresses.push(...found.map((ip) => addressOf({ ip: ipBytes(ip), port })));
     } catch (error) {
       const reason = messageOf(error);
-      failures.push({ address: place, reason });
+      failures.push({ address: target, reason });
     }
   }
   return { addresses: [...new Set(addresses)], failures };

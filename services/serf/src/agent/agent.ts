@@ -214,12 +214,12 @@ export class Agent {
    * number of nodes that replied.
    * @throws AgentError if no node replied, or if this agent is leaving.
    */
-  async join(places: readonly string[], replay: boolean): Promise<number> {
-    const resolved = await resolveJoin(places, this.config.bind.port || DEFAULT_PORT);
+  async join(targets: readonly string[], replay: boolean): Promise<number> {
+    const resolved = await resolveJoin(targets, this.config.bind.port || DEFAULT_PORT);
     const failures: JoinFailure[] = [...resolved.failures];
     let contacted = 0;
     if (resolved.addresses.length > 0) {
-      this.mustStay();
+      this.checkNotLeaving();
       const addresses: readonly GossipAddress[] = resolved.addresses;
       const response = await this.ask({ type: "join", addresses, replay });
       if (response.type === "refused") throw new AgentError(response.reason);
@@ -227,7 +227,7 @@ export class Agent {
       contacted = response.contacted;
       failures.push(...response.failures);
     }
-    if (contacted === 0 && places.length > 0) {
+    if (contacted === 0 && targets.length > 0) {
       const reasons = failures.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
       throw new AgentError(`no address could be joined: ${reasons}`);
     }
@@ -239,12 +239,12 @@ export class Agent {
    * Tells the gossip process the addresses of its seeds, now and whenever DNS changes them. It then looks for members there for
    * as long as it runs (gossip-G49).
    */
-  async keepSeeds(places: readonly string[]): Promise<void> {
-    if (places.length === 0) return;
-    const { addresses } = await resolveJoin(places, this.config.bind.port || DEFAULT_PORT);
+  async watchSeeds(targets: readonly string[]): Promise<void> {
+    if (targets.length === 0) return;
+    const { addresses } = await resolveJoin(targets, this.config.bind.port || DEFAULT_PORT);
     if (this.running === undefined) return;
     const waitMs = this.members().length < 2 ? RESOLVE_ALONE_MS : RESOLVE_MS;
-    this.resolveTimer = setTimeout(() => void this.keepSeeds(places), waitMs).unref();
+    this.resolveTimer = setTimeout(() => void this.watchSeeds(targets), waitMs).unref();
     await this.ask({ type: "setSeeds", addresses });
   }
 
@@ -281,7 +281,7 @@ export class Agent {
   /** Publishes new tags, and writes them to the tags file if there is one. */
   async setTags(tags: Tags): Promise<void> {
     const { tagsFile } = this.config;
-    this.mustStay();
+    this.checkNotLeaving();
     await this.accepted({ type: "setTags", tags });
     if (tagsFile === undefined) return;
     try {
@@ -313,7 +313,7 @@ export class Agent {
     return response;
   }
 
-  private mustStay(): void {
+  private checkNotLeaving(): void {
     if (this.leaving) throw new AgentError("the agent is leaving the cluster: restart it to join again");
   }
 

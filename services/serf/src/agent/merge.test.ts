@@ -6,7 +6,7 @@ import { until } from "@quorate/testkit/wait";
 import { run } from "../service-harness.fixture.ts";
 
 const cluster = (name: string) =>
-  ({ tags: { cluster: name }, protocol: { admission: { type: "tagged", tags: { cluster: name } } } }) as const;
+  ({ tags: { cluster: name }, protocol: { joinPolicy: { type: "tagged", tags: { cluster: name } } } }) as const;
 
 test("clusters that require a tag do not merge by joins", async (t) => {
   const east = await run(t, "e1", cluster("east"));

@@ -37,7 +37,7 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
 const EVENT_BYTES = 9 * 1024;
 const NAME = /^[A-Za-z0-9.-]{1,128}$/;
 const METRICS_PORT = 9464;
-const LEAST_WAIT_MS = 1000;
+const MIN_WAIT_MS = 1000;
 
 /**
  * Validates the settings, and converts them to the options of an agent.
@@ -154,12 +154,12 @@ function protocolOf(settings: AgentSettings): AgentConfig["protocol"] {
   if (protocol < 2 || protocol > 5) refuse("-protocol must be from 2 to 5");
   return {
     versions: [1, 5, 2, 2, 5, protocol],
-    admission: Object.keys(tags).length === 0 ? { type: "any" } : { type: "tagged", tags },
+    joinPolicy: Object.keys(tags).length === 0 ? { type: "any" } : { type: "tagged", tags },
     rejoinAfterLeave: settings.rejoin_after_leave,
     reconnectMs: settings.reconnect_interval,
     reconnectTimeoutMs: settings.reconnect_timeout,
     tombstoneMs: settings.tombstone_timeout,
-    leaveBroadcastMs: Math.max(LEAST_WAIT_MS, settings.broadcast_timeout),
+    leaveBroadcastMs: Math.max(MIN_WAIT_MS, settings.broadcast_timeout),
     resolveConflicts: !settings.disable_name_resolution,
     coordinates: !settings.disable_coordinates,
     queryBytes: settings.query_size_limit,

@@ -119,7 +119,7 @@ test("flags and configuration files are merged into the options of the agent", (
   assert.equal(config.keyring?.list().length, 1);
   assert.deepEqual(config.protocol.versions, [1, 5, 2, 2, 5, 4]);
   assert.equal(config.protocol.leaveBroadcastMs, 1000, "no less than a second, as in Serf");
-  assert.deepEqual(config.protocol.admission, { type: "tagged", tags: { cluster: "east" } });
+  assert.deepEqual(config.protocol.joinPolicy, { type: "tagged", tags: { cluster: "east" } });
   assert.deepEqual(rpc, { host: "127.0.0.1", port: 1234 });
   assert.equal(rpcAuthKey, "secret");
   assert.deepEqual(handlers, [{ filters: [{ event: "user", name: "deploy" }], action: "deploy.sh" }]);
@@ -163,7 +163,7 @@ test("unsupported settings of Serf cause a warning, and the agent starts", (t) =
   assert.deepEqual(planOf({}).warnings, []);
 });
 
-test("what contradicts, or is not supported, is refused with its flag's name", (t) => {
+test("a contradictory or unsupported setting is refused, and the error names its flag", (t) => {
   const place = directory(t, {
     "tags.json": { a: "b" },
     "keys.json": ["short"],

@@ -12,7 +12,7 @@ import * as v from "valibot";
 import { type AgentSetting, type AgentSettings, agentTable, type Kind } from "./table.ts";
 
 /** The settings given by one source: a file, the environment or the flags. */
-type Said = { -readonly [K in AgentSetting]?: AgentSettings[K] };
+type PartialSettings = { -readonly [K in AgentSetting]?: AgentSettings[K] };
 
 /** Flags by their camelCase names, as the parser returns them. */
 export type AgentFlags = Readonly<Record<string, unknown>>;
@@ -83,8 +83,8 @@ export function agentSettings(
   // The cast is safe because the parser collects the values of a repeatable flag in an array.
   const paths = (flags["configFile"] ?? []) as readonly string[];
   const files = paths.flatMap(filesOf).map(readFile);
-  const said = [...files, fromEnvironment(environment), fromFlags(flags)];
-  return said.reduce<AgentSettings>(merge, defaults());
+  const given = [...files, fromEnvironment(environment), fromFlags(flags)];
+  return given.reduce<AgentSettings>(merge, defaults());
 }
 
 function defaults(): AgentSettings {
@@ -93,17 +93,17 @@ function defaults(): AgentSettings {
 }
 
 /** Returns the path itself if it is a file. For a directory, returns its `.json` files in alphabetical order. */
-function filesOf(place: string): readonly string[] {
+function filesOf(location: string): readonly string[] {
   try {
-    if (!fs.statSync(place).isDirectory()) return [place];
+    if (!fs.statSync(location).isDirectory()) return [location];
     return fs
-      .readdirSync(place)
+      .readdirSync(location)
       .filter((name) => name.endsWith(".json"))
       .toSorted()
-      .map((name) => path.join(place, name))
+      .map((name) => path.join(location, name))
       .filter((file) => !fs.statSync(file).isDirectory());
   } catch (error) {
-    throw new ServerError({ code: "settings", reason: `cannot read ${place}: ${reasonOf(error)}` });
+    throw new ServerError({ code: "settings", reason: `cannot read ${location}: ${reasonOf(error)}` });
   }
 }
 
@@ -115,7 +115,7 @@ function text(file: string): string {
   }
 }
 
-function readFile(file: string): Said {
+function readFile(file: string): PartialSettings {
   let content: unknown;
   try {
     content = JSON.parse(text(file));
@@ -127,7 +127,7 @@ function readFile(file: string): Said {
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
     throw new ServerError({ code: "settings", reason: `${file} is not a JSON object` });
   }
-  const said: Said = {};
+  const given: PartialSettings = {};
   for (const [written, value] of entriesOf(content)) {
     // Keys are case-insensitive, as in Serf.
     const key = written.toLowerCase();
@@ -135,9 +135,9 @@ function readFile(file: string): Said {
       throw new ServerError({ code: "settings", reason: `${file}: there is no setting ${written}` });
     }
     // As in Serf, an empty string or null counts as unset.
-    if (value !== "" && value !== null) set(said, key, value, `${written} in ${file}`);
+    if (value !== "" && value !== null) set(given, key, value, `${written} in ${file}`);
   }
-  return said;
+  return given;
 }
 
 /** Returns a configuration file's keys and values. Keys in the `mdns` block are flattened, such as `mdns.interface`. */
@@ -152,31 +152,31 @@ function isSetting(key: string): key is AgentSetting {
   return Object.hasOwn(agentTable, key);
 }
 
-function fromEnvironment(environment: Readonly<Partial<Record<string, string>>>): Said {
-  const said: Said = {};
+function fromEnvironment(environment: Readonly<Partial<Record<string, string>>>): PartialSettings {
+  const given: PartialSettings = {};
   for (const name of SETTINGS) {
     const { variable = "" } = agentTable[name];
     const value = environment[variable] ?? "";
-    if (value !== "") set(said, name, value, variable);
+    if (value !== "") set(given, name, value, variable);
   }
-  return said;
+  return given;
 }
 
-function fromFlags(flags: AgentFlags): Said {
-  const said: Said = {};
+function fromFlags(flags: AgentFlags): PartialSettings {
+  const given: PartialSettings = {};
   for (const name of SETTINGS) {
     const { flag, kind, variable } = agentTable[name];
     const value = flag === undefined ? undefined : flags[camel(flag)];
     if (value === undefined) continue;
-    if (kind !== "secret") set(said, name, value, `-${flag}`);
+    if (kind !== "secret") set(given, name, value, `-${flag}`);
     else {
       const instead = variable === undefined ? "" : `, or the variable ${variable}`;
       const reason = `-${flag} would show the secret to every user of this machine: set ${name} in a file for -config-file${instead}`;
       throw new ServerError({ code: "settings", reason });
     }
   }
-  if (flags["disableCompression"] === true) said.enable_compression = false;
-  return said;
+  if (flags["disableCompression"] === true) given.enable_compression = false;
+  return given;
 }
 
 /** Converts a flag's name to camelCase, such as `retry-join` to `retryJoin`. */
@@ -184,7 +184,7 @@ function camel(flag: string): string {
   return flag.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-function set(said: Said, name: AgentSetting, value: unknown, source: string): void {
+function set(given: PartialSettings, name: AgentSetting, value: unknown, source: string): void {
   const { kind } = agentTable[name];
   const parsed = v.safeParse(schemas[kind], value);
   if (!parsed.success) {
@@ -193,17 +193,17 @@ function set(said: Said, name: AgentSetting, value: unknown, source: string): vo
     throw new ServerError({ code: "settings", reason: `${source} must be ${allowed}` });
   }
   // The schema for the setting's kind has checked the type.
-  Object.assign(said, { [name]: parsed.output });
+  Object.assign(given, { [name]: parsed.output });
 }
 
-function merge(base: AgentSettings, said: Said): AgentSettings {
+function merge(base: AgentSettings, given: PartialSettings): AgentSettings {
   const lists = ["start_join", "retry_join", "event_handlers"] as const;
-  const grown = lists.map((name) => [name, [...base[name], ...(said[name] ?? [])]] as const);
+  const grown = lists.map((name) => [name, [...base[name], ...(given[name] ?? [])]] as const);
   return {
     ...base,
-    ...said,
+    ...given,
     ...Object.fromEntries(grown),
-    tags: { ...base.tags, ...said.tags },
-    required_tags: { ...base.required_tags, ...said.required_tags },
+    tags: { ...base.tags, ...given.tags },
+    required_tags: { ...base.required_tags, ...given.required_tags },
   };
 }

@@ -19,7 +19,7 @@ export async function joinSeeds(agent: Agent, seeds: readonly string[], logger: 
     });
     void Promise.all(attempts).then(() => resolve());
   });
-  void agent.keepSeeds(seeds);
+  void agent.watchSeeds(seeds);
   if (!agent.isRunning || failures.length === 0 || !isAlone()) return;
   logger.warn(`this member is alone until a seed answers, which must have the same secret (${failures.join("; ")})`);
 }

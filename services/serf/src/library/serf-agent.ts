@@ -1,5 +1,5 @@
 /**
- * The public face of the agent that `quorate agent` runs, for a program that is itself a member of a Serf cluster. This file also
+ * The public API of the agent that `quorate agent` runs, for a program that is itself a member of a Serf cluster. This file also
  * loads in a browser, as all of `quorate/gossip` does, so it imports the agent only when one is started.
  */
 

@@ -11,23 +11,23 @@ import type { MemberTable } from "./member-table.ts";
 
 /** The reason why `member` must not be added to `table`; `undefined` if it may. */
 export function refusalOf(
-  { admission, membersMax, wire }: SwimConfig,
+  { joinPolicy, membersMax, wire }: SwimConfig,
   table: MemberTable,
   member: MemberRecord,
 ): string | undefined {
   if (table.known >= membersMax && table.get(member.name) === undefined) return "too many members";
-  switch (admission.type) {
+  switch (joinPolicy.type) {
     case "any":
       return undefined;
     case "named":
-      return admission.names.includes(member.name) ? undefined : "its name is not on the list";
+      return joinPolicy.names.includes(member.name) ? undefined : "its name is not on the list";
     case "tagged": {
       const tags = wire.unpackTags(member.meta);
-      const missing = Object.entries(admission.tags).find(([tag, value]) => tags[tag] !== value);
+      const missing = Object.entries(joinPolicy.tags).find(([tag, value]) => tags[tag] !== value);
       return missing === undefined ? undefined : `it has no tag ${missing.join("=")}`;
     }
     default:
-      return unreachable(admission);
+      return unreachable(joinPolicy);
   }
 }
 
