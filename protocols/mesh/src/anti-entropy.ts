@@ -9,7 +9,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import { FIRST } from "./generation.ts";
 import type { Pruning } from "./pruning.ts";
-import type { Replica, StateHeader } from "./replica.ts";
+import type { CausalReplica, StateHeader } from "./causal-replica.ts";
 import { StateTransfer } from "./state-transfer.ts";
 import type { Ctx, Digest, MeshConfig, MeshMessage } from "./vocabulary.ts";
 
@@ -46,7 +46,7 @@ export class AntiEntropy {
     this.changedAt = ctx.now;
   }
 
-  sendDigest(ctx: Ctx, to: NodeId, replica: Replica, pruning: Pruning, wallMs: number, asked?: Digest): void {
+  sendDigest(ctx: Ctx, to: NodeId, replica: CausalReplica, pruning: Pruning, wallMs: number, asked?: Digest): void {
     const { proposal, weight } = pruning;
     ctx.sendEagerly(to, {
       type: "digest",
@@ -62,7 +62,7 @@ export class AntiEntropy {
     });
   }
 
-  onDigest(ctx: Ctx, from: NodeId, theirs: Digest, replica: Replica, pruning: Pruning): void {
+  onDigest(ctx: Ctx, from: NodeId, theirs: Digest, replica: CausalReplica, pruning: Pruning): void {
     if (theirs.generation !== replica.generation.id) {
       // The sender has pruned a different set of actors than this member, so fetch its full state. That is unnecessary
       // if the sender is merely one step behind and already proposes our set. It will soon prune those actors by
@@ -86,7 +86,7 @@ export class AntiEntropy {
     ctx: Ctx,
     from: NodeId,
     { generation, version, isReply }: Extract<MeshMessage, { type: "version" }>,
-    replica: Replica,
+    replica: CausalReplica,
   ): void {
     if (generation !== replica.generation.id) return;
     const gaps = replica.gaps(version);
@@ -99,7 +99,7 @@ export class AntiEntropy {
    * Accepts another member's offer of its whole state, unless the missing changes have begun to arrive in the meantime.
    * In that case this member is merely slow in reading them, and a state transfer would put it further behind.
    */
-  onOffer(ctx: Ctx, from: NodeId, gaps: readonly Dot[] | undefined, replica: Replica): void {
+  onOffer(ctx: Ctx, from: NodeId, gaps: readonly Dot[] | undefined, replica: CausalReplica): void {
     if (gaps === undefined || gaps.some((dot) => !replica.hasSeen(dot))) this.transfer.start(ctx, from);
   }
 
@@ -107,7 +107,7 @@ export class AntiEntropy {
    * Starts to fetch the data of a member that has said what it holds. A transfer begins only with that member's answer,
    * because a member that has frozen since would otherwise keep this one from receiving anybody else's state.
    */
-  catchUp(ctx: Ctx, from: NodeId, held: StateHeader, replica: Replica): void {
+  catchUp(ctx: Ctx, from: NodeId, held: StateHeader, replica: CausalReplica): void {
     if (this.transfer.source !== undefined) return;
     if (held.generation.id === replica.generation.id) this.sendVersion(ctx, from, replica, false);
     else ctx.sendEagerly(from, { type: "want" });
@@ -125,7 +125,7 @@ export class AntiEntropy {
     ctx.setTimer("gap", Math.ceil(Math.max(this.intervalMs / 4, this.fetchedAt + this.intervalMs - ctx.now)));
   }
 
-  onGapTimer(ctx: Ctx, replica: Replica): void {
+  onGapTimer(ctx: Ctx, replica: CausalReplica): void {
     const { from, dot } = this.gap!;
     this.gap = undefined;
     if (replica.hasSeen(dot) || this.transfer.source !== undefined) return;
@@ -138,7 +138,7 @@ export class AntiEntropy {
     this.differences = 0;
   }
 
-  sendVersion(ctx: Ctx, to: NodeId, replica: Replica, isReply: boolean): void {
+  sendVersion(ctx: Ctx, to: NodeId, replica: CausalReplica, isReply: boolean): void {
     const { generation, version } = replica;
     ctx.sendEagerly(to, { type: "version", isReply, generation: generation.id, version });
   }

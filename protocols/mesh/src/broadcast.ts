@@ -20,7 +20,7 @@ import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/
 
 import { batches, type Change } from "./change.ts";
 import { changesCodec } from "./changes-codec.ts";
-import { Patience } from "./patience.ts";
+import { GraftTimeout } from "./graft-timeout.ts";
 import { messageBatchCodec } from "./codec.ts";
 import type { MessageBatch } from "./message-store.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
@@ -48,7 +48,7 @@ const PUBLISHED = "!";
 
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
   private readonly tree: Plumtree;
-  private readonly patience: Patience;
+  private readonly graftTimeout: GraftTimeout;
   /** This member's changes that wait for the end of the event-loop turn. */
   private readonly unsent: Change[] = [];
   /** The source whose messages shape the tree, and the time until which it keeps that role without a new mark. */
@@ -62,7 +62,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.intervalMs = intervalMs;
-    this.patience = new Patience(intervalMs);
+    this.graftTimeout = new GraftTimeout(intervalMs);
     this.tree = new Plumtree({
       // Message ids are announced late and in large batches, because they are only needed after a failure. After an
       // announcement, a member waits `graftMs` for the message itself. That is longer than a change needs for
@@ -136,7 +136,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   onTimer(ctx: Ctx, timer: BroadcastVocabulary["Timer"]): void {
     if (timer.startsWith(MISSING)) {
-      const waitMs = this.patience.remainingMs(timer.slice(MISSING.length), ctx.now);
+      const waitMs = this.graftTimeout.remainingMs(timer.slice(MISSING.length), ctx.now);
       if (waitMs > 0) return ctx.setTimer(this.timer(timer), waitMs);
     }
     this.tree.onTimer(new Embedded(ctx, this), timer);
@@ -181,7 +181,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   reply(): void {}
 
   output(ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
-    this.patience.onDelivered(id, ctx.now);
+    this.graftTimeout.onDelivered(id, ctx.now);
     if (this.isShaping(ctx, id)) {
       this.root = sourceOf(id);
       this.rootUntil = ctx.now + ROOT_INTERVALS * this.intervalMs;

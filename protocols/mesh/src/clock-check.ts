@@ -10,7 +10,7 @@ import type { Ctx } from "./vocabulary.ts";
 /** Clocks that differ by more than this are far apart. */
 export const CLOCK_TOLERANCE_MS = 1000;
 /** The decision rests on this many other members, or on all in a smaller mesh. */
-const WITNESSES = 3;
+const SAMPLED_MEMBERS = 3;
 
 export class ClockCheck {
   /** Whether one of the members that answered most recently has a clock far from ours. If so, we cannot compare our timestamps with theirs. */
@@ -24,15 +24,15 @@ export class ClockCheck {
 
   /**
    * Records that `from` read `theirsMs` on its clock at some moment between our `askedMs` and `nowMs`. Reports a wrong
-   * clock once, if most witnesses agree, so that one member with a wrong clock does not alarm all the others.
+   * clock once, if most samples agree, so that one member with a wrong clock does not alarm all the others.
    */
   onSample(ctx: Ctx, from: NodeId, askedMs: number, theirsMs: number, nowMs: number, others: number): void {
     const { offsets } = this;
     offsets.delete(from);
     offsets.set(from, Math.max(0, askedMs - theirsMs) + Math.min(0, nowMs - theirsMs));
-    if (offsets.size > WITNESSES) offsets.delete([...offsets.keys()][0]!);
+    if (offsets.size > SAMPLED_MEMBERS) offsets.delete([...offsets.keys()][0]!);
     this.hasSkew = [...offsets.values()].some((ms) => Math.abs(ms) > CLOCK_TOLERANCE_MS);
-    if (offsets.size < Math.min(WITNESSES, others)) return;
+    if (offsets.size < Math.min(SAMPLED_MEMBERS, others)) return;
     const sorted = [...offsets.values()].toSorted((a, b) => a - b);
     const [low, high] = [sorted[(sorted.length - 1) >> 1]!, sorted[sorted.length >> 1]!];
     const aheadMs = Math.max(0, low) + Math.min(0, high);

@@ -6,7 +6,7 @@ import { bool, bytes, type Codec, demand, list, option, struct, text, uint, unio
 
 import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
-import type { StateHeader } from "./replica.ts";
+import type { StateHeader } from "./causal-replica.ts";
 import type { MessageBatch, Publication } from "./message-store.ts";
 import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
 
@@ -65,8 +65,8 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
     14,
     { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec, isJoining: bool, others: list(text) },
   ],
-  bequest: [15, { heir: text, held: header, actor: actorCodec, published: uint }],
-  inherited: [16, { heir: text, isTaken: bool }],
+  handoverRequest: [15, { recipient: text, held: header, actor: actorCodec, published: uint }],
+  handoverReply: [16, { recipient: text, isAccepted: bool }],
   cursors: [20, { cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint, count: uint }],
   resent: [22, { publisher: actorCodec, dropped: uint, droppedAgeMs: uint, batches: list(agedBatch) }],
@@ -105,5 +105,5 @@ export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
   rows: [11, { rows }],
   merge: [9, { header, isJoin: bool, changes: changesCodec }],
   prune: [4, { generation }],
-  progress: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],
+  pruningState: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],
 });

@@ -7,7 +7,7 @@ import type { Actor, Dot } from "@quorate/clocks";
 import type { NodeId, RequestId } from "@quorate/kernel";
 
 import type { Membership } from "./membership.ts";
-import type { Replica } from "./replica.ts";
+import type { CausalReplica } from "./causal-replica.ts";
 import type { Ctx } from "./vocabulary.ts";
 
 /** How long to wait for confirmations before asking further members. */
@@ -75,7 +75,7 @@ export class Confirmations {
    * Sends the confirmations and answers that are due. Call it after all changes have been passed to `persist`, so that
    * the write-ahead rule (K4) holds these messages back until the changes are durable.
    */
-  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership): void {
+  settle(ctx: Ctx, actor: Actor, replica: CausalReplica, membership: Membership): void {
     for (const [from, { dot, answered }] of this.asked) {
       const counter = this.storedOf(replica, dot);
       if (counter <= answered) continue;
@@ -89,7 +89,7 @@ export class Confirmations {
     this.due = undefined;
   }
 
-  protected storedOf(replica: Replica, dot: Dot): number {
+  protected storedOf(replica: CausalReplica, dot: Dot): number {
     return replica.counterOf(dot.actor);
   }
 

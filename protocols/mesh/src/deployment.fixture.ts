@@ -5,7 +5,7 @@ import { Simulation } from "@quorate/lab";
 
 import { meshMessageCodec } from "./codec.ts";
 import { MeshNode, type MeshParts } from "./mesh-node.ts";
-import type { StateHeader } from "./replica.ts";
+import type { StateHeader } from "./causal-replica.ts";
 import type { MeshMessage, MeshOutput, MeshRequest, MeshResponse, MeshVocabulary } from "./vocabulary.ts";
 
 /**
@@ -60,7 +60,8 @@ export class Deployment {
           if (message.type === "tree" && message.message.type === "gossip") this.payloads++;
           const welcomes = this.welcomes.get(to);
           if (message.type === "welcome" && welcomes?.has(from) === false) welcomes.set(from, message.held);
-          if (!["resent", "cursors", "welcome", "bequest", "inherited", "direct"].includes(message.type)) return;
+          if (!["resent", "cursors", "welcome", "handoverRequest", "handoverReply", "direct"].includes(message.type))
+            return;
           assert.deepEqual(decode(meshMessageCodec, encode(meshMessageCodec, message)), message);
         },
       },

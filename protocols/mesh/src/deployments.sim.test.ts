@@ -228,7 +228,7 @@ test("a member confirms nothing in the turn in which its join ends, because its 
   mesh.simulation.runFor(1000);
   mesh.simulation.request("a", { type: "handOver" }, ({ type }) => mesh.responses.set("a", type));
   while (!mesh.joins.has("late")) mesh.simulation.step();
-  assert.equal(mesh.sent.get("inherited"), undefined);
+  assert.equal(mesh.sent.get("handoverReply"), undefined);
   mesh.simulation.runFor(50);
   assert.equal(mesh.responses.get("a"), "done");
 });
@@ -242,7 +242,7 @@ test("a member confirms a handover only when the data is on its disk", () => {
   mesh.simulation.runFor(100);
   mesh.simulation.heal();
   mesh.request("a", { type: "handOver" });
-  while (!mesh.sent.has("inherited")) mesh.simulation.step();
+  while (!mesh.sent.has("handoverReply")) mesh.simulation.step();
   mesh.kill("a");
   mesh.simulation.crash("b");
   mesh.simulation.start("b");
@@ -259,7 +259,7 @@ test("a leaving member without data hands over its last messages", () => {
   assert.deepEqual([mesh.responses.get("job"), mesh.received.get("b")], ["done", ["lost on the way"]]);
 });
 
-test("an heir fetches the last messages before it confirms, even if no gossip tells it of them", () => {
+test("a recipient fetches the last messages before it confirms, even if no gossip tells it of them", () => {
   const mesh = started("job", "b");
   mesh.at("job")["messaging"].gossip = () => {};
   mesh.simulation.partition(["b"]);
@@ -268,7 +268,7 @@ test("an heir fetches the last messages before it confirms, even if no gossip te
   mesh.simulation.heal();
   let isConfirmed = false;
   mesh.simulation.request("job", { type: "handOver" }, ({ type }) => (isConfirmed = type === "done"));
-  mesh.runUntil("the heir has confirmed", () => isConfirmed);
+  mesh.runUntil("the recipient has confirmed", () => isConfirmed);
   assert.deepEqual(mesh.received.get("b"), ["lost on the way"]);
 });
 
@@ -319,7 +319,7 @@ function rollingUpdate(seed: number, parts?: () => MeshParts): void {
 }
 
 for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 20); seed++) {
-  test(`a rolling update with seeds that start alone or are late loses nothing in silence (seed ${seed})`, () =>
+  test(`a rolling update with seeds that start alone or are late loses no data without a warning (seed ${seed})`, () =>
     rollingUpdate(seed));
 }
 
@@ -481,18 +481,18 @@ for (const [size, survivors, isRefused, messagesMs, listsMs] of [
   });
 }
 
-test("an overloaded member, whose timers are late, calls no roll", () => {
+test("an overloaded member, whose timers are late, runs no ring probe", () => {
   const mesh = started("a", "b", "c");
   mesh.kill("c");
   mesh.runUntil("c is suspected", () => mesh.at("a")["membership"].hasSuspects);
-  const callRoll = mock.method(mesh.at("a")["membership"], "callRoll");
+  const probeRings = mock.method(mesh.at("a")["membership"], "probeRings");
   mesh.simulation.pause("a");
   mesh.simulation.runFor(2000);
   mesh.simulation.resume("a");
   mesh.simulation.runFor(500);
-  assert.equal(callRoll.mock.callCount(), 0);
+  assert.equal(probeRings.mock.callCount(), 0);
   mesh.simulation.runFor(1000);
-  assert.equal(callRoll.mock.callCount(), 1);
+  assert.equal(probeRings.mock.callCount(), 1);
 });
 
 test("a member that is cut off and suspects all others makes none of them seem dead when it returns", () => {

@@ -9,7 +9,7 @@
  * an index by time, because an index would cost more memory than a counter does.
  */
 
-import type { Places, Store } from "./store.ts";
+import type { KeyList, Store } from "./store.ts";
 import type { Ctx } from "./vocabulary.ts";
 
 /** At most this many keys are removed in one step, so that a mass expiry does not block the event loop. */
@@ -22,7 +22,7 @@ const BYTES_PER_TICK = 8 << 20;
 
 export class Expiry {
   /** The keys that the last search has found, and that have not been removed yet. */
-  private found: Places = [];
+  private found: KeyList = [];
   private ticks = 0;
 
   /** Searches for expired entries if that is due, and begins to remove them. Call it once per interval. */

@@ -1,8 +1,8 @@
 /**
  * A _generation_ states which actors have been pruned, in a size that does not grow with their number.
  *
- * An actor is one run of a process, and its name begins with its start time, or time of birth. A generation has a
- * _horizon_. All actors born up to that time are pruned, except those that the generation lists. Clocks need not agree,
+ * An actor is one run of a process, and its name begins with its start time. A generation has a
+ * _horizon_. All actors that started up to that time are pruned, except those that the generation lists. Clocks need not agree,
  * because all replicas compare the same names with the same horizon.
  */
 
@@ -38,16 +38,16 @@ export const FIRST: Generation = Object.freeze({
   pruned: VersionVector.empty,
 });
 
-export function actorBornAt(wallMs: number, nonce: number): Actor {
+export function actorStartedAt(wallMs: number, nonce: number): Actor {
   return `${Math.floor(wallMs).toString(36)}-${nonce.toString(36)}`;
 }
 
-export function bornMs(actor: Actor): number {
+export function startMsOf(actor: Actor): number {
   return Number.parseInt(actor, 36);
 }
 
 export function isPruned({ horizonMs, kept }: Generation, actor: Actor): boolean {
-  return bornMs(actor) <= horizonMs && kept[actor] !== true;
+  return startMsOf(actor) <= horizonMs && kept[actor] !== true;
 }
 
 export function keptOf(actors: readonly Actor[]): Generation["kept"] {
@@ -64,9 +64,9 @@ export function successor(
   pruned: VersionVector,
   known: readonly Actor[],
 ): Generation {
-  const horizonMs = pruned.actors.reduce((ms, actor) => Math.max(ms, bornMs(actor)), parent.horizonMs);
+  const horizonMs = pruned.actors.reduce((ms, actor) => Math.max(ms, startMsOf(actor)), parent.horizonMs);
   const kept = keptOf(
-    known.filter((actor) => bornMs(actor) <= horizonMs && pruned.get(actor) === 0 && !isPruned(parent, actor)),
+    known.filter((actor) => startMsOf(actor) <= horizonMs && pruned.get(actor) === 0 && !isPruned(parent, actor)),
   );
   const id = fingerprint([parent.id, round, kept, pruned.actors, pruned.counters]);
   return Object.freeze({ id, parent: parent.id, round, horizonMs, kept, pruned });

@@ -1,10 +1,10 @@
 /**
  * Decides when a member may leave without taking the last copy of some data with it (mesh-R14).
  *
- * The leaving member tells a few others, its _heirs_, what it holds. That includes other members' writes, because in a
+ * The leaving member tells a few others, its _recipients_, what it holds. That includes other members' writes, because in a
  * rolling update their writers may be gone already. It also includes its last messages, which the other members can then
- * get from the heir. An heir fetches what it lacks, and then confirms. From then on the
- * heir is responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else
+ * get from the recipient. A recipient fetches what it lacks, and then confirms. From then on the
+ * recipient is responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else
  * two members that leave together would each rely on the other.
  */
 
@@ -14,16 +14,16 @@ import type { NodeId, RequestId } from "@quorate/kernel";
 import type { AntiEntropy } from "./anti-entropy.ts";
 import type { Membership } from "./membership.ts";
 import type { Messaging } from "./messaging.ts";
-import type { Replica } from "./replica.ts";
-import type { Bequest, Ctx, MeshResponse } from "./vocabulary.ts";
+import type { CausalReplica } from "./causal-replica.ts";
+import type { HandoverRequest, Ctx, MeshResponse } from "./vocabulary.ts";
 
-/** A leaving member asks this many heirs at once, and as many more in each interval without a confirmation. */
-export const HEIRS = 4;
+/** A leaving member asks this many recipients at once, and as many more in each interval without a confirmation. */
+export const RECIPIENTS = 4;
 
 /** What a handover needs to know about its member. */
-interface Holdings {
+interface NodeState {
   readonly actor: Actor;
-  readonly replica: Replica;
+  readonly replica: CausalReplica;
   readonly messaging: Messaging;
   readonly membership: Membership;
   /** A member does not confirm before it has joined, because it stops without a handover if that fails. */
@@ -34,16 +34,16 @@ export class Handover {
   /** Whether this member has begun to leave. */
   private isLeaving = false;
   private readonly requests: RequestId[] = [];
-  /** The heirs that have not answered yet. */
+  /** The recipients that have not answered yet. */
   private readonly waiting: Set<NodeId> = new Set();
-  /** The heirs that have refused, because they are leaving too. */
+  /** The recipients that have refused, because they are leaving too. */
   private readonly refused: Set<NodeId> = new Set();
   /** The addresses to which a connection has failed since the handover began. */
   private readonly unreachable: Set<NodeId> = new Set();
-  /** Whether further heirs are asked at the end of this event-loop turn. */
+  /** Whether further recipients are asked at the end of this event-loop turn. */
   private isDue = false;
   /** What each leaving member has asked this one to take over. */
-  private readonly bequests: Map<NodeId, Bequest> = new Map();
+  private readonly incoming: Map<NodeId, HandoverRequest> = new Map();
 
   start(id: RequestId): void {
     this.isLeaving = true;
@@ -51,16 +51,17 @@ export class Handover {
     this.requests.push(id);
   }
 
-  onBequest(ctx: Ctx, from: NodeId, bequest: Bequest, replica: Replica, antiEntropy: AntiEntropy): void {
-    // An heir is asked twice if it is also a seed under another name. A refusal has to answer both requests.
-    if (this.refuses()) return ctx.sendEagerly(from, { type: "inherited", heir: bequest.heir, isTaken: false });
-    this.bequests.set(from, bequest);
-    if (!replica.includes(bequest.held)) antiEntropy.catchUp(ctx, from, bequest.held, replica);
+  onRequest(ctx: Ctx, from: NodeId, request: HandoverRequest, replica: CausalReplica, antiEntropy: AntiEntropy): void {
+    // A recipient is asked twice if it is also a seed under another name. A refusal has to answer both requests.
+    if (this.refuses())
+      return ctx.sendEagerly(from, { type: "handoverReply", recipient: request.recipient, isAccepted: false });
+    this.incoming.set(from, request);
+    if (!replica.includes(request.held)) antiEntropy.catchUp(ctx, from, request.held, replica);
   }
 
-  onAnswer(ctx: Ctx, heir: NodeId, isTaken: boolean): void {
-    if (isTaken) return this.end(ctx, { type: "done" });
-    this.refused.add(heir);
+  onReply(ctx: Ctx, recipient: NodeId, isAccepted: boolean): void {
+    if (isAccepted) return this.end(ctx, { type: "done" });
+    this.refused.add(recipient);
   }
 
   onUnreachable(address: NodeId): void {
@@ -69,7 +70,7 @@ export class Handover {
 
   /** Forgets a member that has gone before this one could confirm. */
   onLeave(address: NodeId): void {
-    this.bequests.delete(address);
+    this.incoming.delete(address);
     this.waiting.delete(address);
   }
 
@@ -79,15 +80,15 @@ export class Handover {
   }
 
   /**
-   * Answers the leaving members, and asks heirs if this member is leaving. Call it after all changes have been passed
+   * Answers the leaving members, and asks recipients if this member is leaving. Call it after all changes have been passed
    * to `persist`, so that the write-ahead rule (K4) holds a confirmation back until they are durable.
    */
-  settle(ctx: Ctx, { actor, replica, messaging, membership, hasJoined }: Holdings): void {
-    for (const [from, { heir, held, actor: publisher, published }] of this.bequests) {
+  settle(ctx: Ctx, { actor, replica, messaging, membership, hasJoined }: NodeState): void {
+    for (const [from, { recipient, held, actor: publisher, published }] of this.incoming) {
       const hasAll = replica.includes(held) && messaging.countOf(publisher) >= published;
       if (!this.refuses() && !(hasJoined && hasAll)) continue;
-      ctx.send(from, { type: "inherited", heir, isTaken: !this.refuses() });
-      this.bequests.delete(from);
+      ctx.send(from, { type: "handoverReply", recipient, isAccepted: !this.refuses() });
+      this.incoming.delete(from);
     }
     if (this.requests.length === 0) return;
     // A member whose connection has broken may be back in a moment, so it is asked again. A seed that is no member is
@@ -95,19 +96,19 @@ export class Handover {
     const isFit = (address: NodeId): boolean =>
       !this.refused.has(address) && (membership.hasAddress(address) || !this.unreachable.has(address));
     const { waiting } = this;
-    for (const heir of waiting) if (!isFit(heir)) waiting.delete(heir);
+    for (const recipient of waiting) if (!isFit(recipient)) waiting.delete(recipient);
     if (!this.isDue && waiting.size > 0) return;
     this.isDue = false;
     const published = messaging.countOf(actor);
     if (replica.isBlank && published === 0) return this.end(ctx, { type: "done" });
     const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && isFit(address);
-    // Seeds and suspected members may be heirs too, because this member may never have met its successor.
+    // Seeds and suspected members may be recipients too, because this member may never have met its successor.
     const others = [...membership.others(ctx), ...membership.seeds];
-    const heirs = new Set([...membership.sample(ctx, HEIRS, isNew), ...others.filter(isNew)]);
-    for (const heir of [...heirs].slice(0, HEIRS)) waiting.add(heir);
+    const recipients = new Set([...membership.sample(ctx, RECIPIENTS, isNew), ...others.filter(isNew)]);
+    for (const recipient of [...recipients].slice(0, RECIPIENTS)) waiting.add(recipient);
     if (waiting.size === 0) return this.end(ctx, { type: "last" });
-    for (const heir of waiting)
-      ctx.sendEagerly(heir, { type: "bequest", heir, held: replica.header, actor, published });
+    for (const recipient of waiting)
+      ctx.sendEagerly(recipient, { type: "handoverRequest", recipient, held: replica.header, actor, published });
   }
 
   protected refuses(): boolean {

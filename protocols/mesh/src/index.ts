@@ -22,7 +22,7 @@ export type { MessageBatch, Publication } from "./message-store.ts";
 export { Messaging } from "./messaging.ts";
 export { ownerOf } from "./ownership.ts";
 export { Pruning } from "./pruning.ts";
-export { Replica } from "./replica.ts";
+export { CausalReplica } from "./causal-replica.ts";
 export { Expiry } from "./expiry.ts";
 export type { Store } from "./store.ts";
 export type {

@@ -16,7 +16,7 @@ import type { NodeId, RequestId } from "@quorate/kernel";
 import type { AntiEntropy } from "./anti-entropy.ts";
 import type { Membership } from "./membership.ts";
 import { SMALL_MESH } from "./neighbours.ts";
-import type { Replica, StateHeader } from "./replica.ts";
+import type { CausalReplica, StateHeader } from "./causal-replica.ts";
 import type { Ctx, Found, MeshResponse, SeedFailure, Welcome } from "./vocabulary.ts";
 
 /** A seed has failed if it has not answered within this time. */
@@ -40,11 +40,11 @@ export class Joining {
   /** The seed from which this member is fetching data. It asks one at a time, because most seeds hold the same. */
   private source: NodeId | undefined = undefined;
   /** The seeds that have answered, and with which this member has not exchanged member lists yet. */
-  private readonly strangers: Map<NodeId, Actor> = new Map();
+  private readonly toExchange: Map<NodeId, Actor> = new Map();
   /** The other members that the seeds have named. */
   private readonly referrals: Set<NodeId> = new Set();
-  /** The members with which it has begun to exchange member lists. */
-  private readonly met: Set<NodeId> = new Set();
+  /** The members with which this one has begun to exchange member lists. */
+  private readonly exchanged: Set<NodeId> = new Set();
 
   get isActive(): boolean {
     return this.requests.length > 0;
@@ -72,7 +72,7 @@ export class Joining {
     if (!isAwaited || from === ctx.self) return false;
     if (this.found !== "members") this.found = isJoining ? "newcomers" : "members";
     this.goals.set(from, held);
-    this.strangers.set(from, actor);
+    this.toExchange.set(from, actor);
     for (const address of others) this.referrals.add(address);
     return true;
   }
@@ -99,14 +99,14 @@ export class Joining {
     this.source = undefined;
   }
 
-  /** Greets the seeds whose answers the join is waiting for. */
+  /** Sends a `hello` to the seeds whose answers the join is waiting for. */
   ask(ctx: Ctx): void {
     const failed = this.found === "members" ? [] : this.failures.keys();
     for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
   }
 
   /** Takes the next steps of the join, and answers its requests if it is complete. */
-  settle(ctx: Ctx, replica: Replica, membership: Membership, antiEntropy: AntiEntropy): void {
+  settle(ctx: Ctx, replica: CausalReplica, membership: Membership, antiEntropy: AntiEntropy): void {
     if (!this.isActive) return;
     const { goals } = this;
     for (const [address, held] of goals) if (replica.includes(held)) goals.delete(address);
@@ -117,16 +117,16 @@ export class Joining {
       if (held.generation.id !== replica.generation.id)
         ctx.sendEagerly(this.source, { type: "hello", seed: this.source });
     }
-    this.meet(ctx, membership);
-    if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isMeeting) return;
+    this.exchangeLists(ctx, membership);
+    if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isExchanging) return;
     if (this.found === "newcomers" && this.failures.size > 0 && this.ticks < GRACE_TICKS) return;
     // The neighbours pass writes and messages to this member, so they must not wait for gossip to learn of it.
-    membership.greet(ctx, (address) => !this.met.has(address));
+    membership.pushPullNeighbours(ctx, (address) => !this.exchanged.has(address));
     const failures = [...this.failures].map(([address, reason]) => ({ address, reason }));
     const response: MeshResponse = { type: "joined", found: this.found, failures };
     for (const id of this.requests.splice(0)) ctx.replyEagerly(id, response);
     ctx.cancelTimer("seeds");
-    this.met.clear();
+    this.exchanged.clear();
     this.referrals.clear();
     this.failures.clear();
     this.found = "nobody";
@@ -143,22 +143,22 @@ export class Joining {
    * If data is still lacking after that, and members that a seed has named are unknown, the exchange with that seed must
    * have failed. Those members probably have its data too, so they come next.
    */
-  private meet(ctx: Ctx, membership: Membership): void {
-    if (membership.isMeeting) return;
-    const { strangers, met } = this;
-    for (const [address, actor] of strangers) {
-      if (!membership.isSmall && membership.members.has(actor)) strangers.delete(address);
+  private exchangeLists(ctx: Ctx, membership: Membership): void {
+    if (membership.isExchanging) return;
+    const { toExchange, exchanged } = this;
+    for (const [address, actor] of toExchange) {
+      if (!membership.isSmall && membership.members.has(actor)) toExchange.delete(address);
     }
-    const addresses = [...strangers.keys()].slice(0, met.size === 0 ? 1 : SMALL_MESH);
+    const addresses = [...toExchange.keys()].slice(0, exchanged.size === 0 ? 1 : SMALL_MESH);
     if (addresses.length === 0 && this.goals.size > 0) {
       addresses.push(...[...this.referrals].filter((address) => !membership.hasAddress(address)).slice(0, SMALL_MESH));
       this.referrals.clear();
     }
     if (addresses.length === 0) return;
     for (const address of addresses) {
-      strangers.delete(address);
-      met.add(address);
+      toExchange.delete(address);
+      exchanged.add(address);
     }
-    membership.meet(ctx, addresses);
+    membership.exchangeLists(ctx, addresses);
   }
 }

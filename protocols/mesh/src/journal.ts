@@ -7,23 +7,23 @@
  */
 
 import { batches, bytesOf, type Change } from "./change.ts";
-import type { Replica } from "./replica.ts";
+import type { CausalReplica } from "./causal-replica.ts";
 import { bytesOfRows, pieceOf } from "./table.ts";
 import type { Ctx, MeshConfig, MeshRecord } from "./vocabulary.ts";
 
-type ProgressRecord = Extract<MeshRecord, { type: "progress" }>;
+type PruningRecord = Extract<MeshRecord, { type: "pruningState" }>;
 
 export class Journal {
   private readonly config: MeshConfig;
   /** The estimated size of the log in bytes. */
   private bytes = 0;
-  private progress: ProgressRecord | undefined = undefined;
+  private pruning: PruningRecord | undefined = undefined;
 
   constructor(config: MeshConfig) {
     this.config = config;
   }
 
-  recover(record: MeshRecord, replica: Replica): void {
+  recover(record: MeshRecord, replica: CausalReplica): void {
     this.bytes += recordBytes(record);
     if (record.type === "changes") replica.receive(record.changes);
     if (record.type === "prune") replica.prune(record.generation);
@@ -37,7 +37,7 @@ export class Journal {
 
   append(ctx: Ctx, record: MeshRecord): void {
     if (!this.config.isDurable) return;
-    if (record.type === "progress") this.progress = Object.freeze(record);
+    if (record.type === "pruningState") this.pruning = Object.freeze(record);
     this.bytes += recordBytes(record);
     ctx.persist(record);
   }
@@ -53,14 +53,14 @@ export class Journal {
    * Replaces the log with a checkpoint once the log is much larger than the state. This waits while another member's
    * state is being received, because the checkpoint would drop the pieces that have been logged so far.
    */
-  shorten(ctx: Ctx, replica: Replica): void {
+  compact(ctx: Ctx, replica: CausalReplica): void {
     if (replica.store.isStaging) return;
     if (this.bytes < this.config.bufferBytes + 2 * replica.store.bytes) return;
     this.bytes = replica.store.bytes;
-    ctx.checkpoint([...this.recordsOf(replica), ...(this.progress ? [this.progress] : [])]);
+    ctx.checkpoint([...this.recordsOf(replica), ...(this.pruning ? [this.pruning] : [])]);
   }
 
-  private *recordsOf(replica: Replica): Generator<MeshRecord> {
+  private *recordsOf(replica: CausalReplica): Generator<MeshRecord> {
     const { rows, ...header } = replica.snapshot();
     yield { type: "state" };
     for (let offset = 0; offset < rows.length;) {

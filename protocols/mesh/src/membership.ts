@@ -17,7 +17,7 @@ import {
   text,
 } from "@quorate/kernel";
 
-import { bornMs } from "./generation.ts";
+import { startMsOf } from "./generation.ts";
 import { NeighbourSwim } from "./neighbours.ts";
 import type { Ctx, Member, MeshConfig, MeshMessage, MeshNote, MeshVocabulary, Tags } from "./vocabulary.ts";
 
@@ -29,7 +29,7 @@ const FAILED_MAX = 32;
  */
 const RETRY_INTERVALS = 4;
 /** The request ids that this class uses for its requests to SWIM. */
-const MEET = 1;
+const EXCHANGE = 1;
 const RETRY = 2;
 const LEAVE = 3;
 const SET_TAGS = 4;
@@ -63,8 +63,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   readonly events: MembershipEvent[] = [];
   /** The addresses through which this member joins. Each is retried as long as no member has that address. */
   seeds: readonly NodeId[];
-  /** Whether an exchange that {@link meet} has started is still in progress. */
-  isMeeting = false;
+  /** Whether an exchange that {@link exchangeLists} has started is still in progress. */
+  isExchanging = false;
   private readonly config: MeshConfig;
   private swim: NeighbourSwim | undefined = undefined;
   /** The member at each address. */
@@ -110,7 +110,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
       }),
       ctx.self,
     );
-    this.isMeeting = false;
+    this.isExchanging = false;
     for (const [other, { address }] of this.members) if (address !== ctx.self) this.swim.add(other, address);
     const part = new Embedded(ctx, this);
     if (earlier !== undefined) this.onLeave(earlier.self);
@@ -130,13 +130,13 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   }
 
   /** Exchanges member lists with the members at these addresses, so that each side learns of the other. */
-  meet(ctx: Ctx, addresses: readonly NodeId[]): void {
-    this.isMeeting = true;
-    this.request(ctx, MEET, { type: "join", addresses, replay: false });
+  exchangeLists(ctx: Ctx, addresses: readonly NodeId[]): void {
+    this.isExchanging = true;
+    this.request(ctx, EXCHANGE, { type: "join", addresses, replay: false });
   }
 
-  /** Does the same with all neighbours that match `filter`, but nothing waits for their answers. */
-  greet(ctx: Ctx, filter: (address: NodeId) => boolean): void {
+  /** Exchanges member lists with all neighbours that match `filter`, but nothing waits for their answers. */
+  pushPullNeighbours(ctx: Ctx, filter: (address: NodeId) => boolean): void {
     for (const address of this.neighbours(ctx).filter(filter))
       this.swim!.pushPull(new Embedded(ctx, this), { address, purpose: "repair" });
   }
@@ -162,8 +162,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   }
 
   /** Looks for further failures while some member is suspected. Call it once per interval. */
-  callRoll(ctx: Ctx): void {
-    this.swim!.callRoll(new Embedded(ctx, this));
+  probeRings(ctx: Ctx): void {
+    this.swim!.probeRings(new Embedded(ctx, this));
   }
 
   setTags(ctx: Ctx, tags: Tags): void {
@@ -224,7 +224,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     // failure detector.
     const other = this.actors.get(address);
     if (other !== undefined) {
-      const isLater = address !== ctx.self && bornMs(actor) > bornMs(other);
+      const isLater = address !== ctx.self && startMsOf(actor) > startMsOf(other);
       this.declareDead(ctx, isLater ? other : actor);
       if (!isLater) return;
     }
@@ -275,7 +275,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
 
   reply(_ctx: Ctx, id: number, response: SwimVocabulary["Response"]): void {
     if (response.type === "left") this.events.push(response);
-    if (id === MEET) this.isMeeting = false;
+    if (id === EXCHANGE) this.isExchanging = false;
   }
 
   output(ctx: Ctx, output: SwimVocabulary["Output"]): void {

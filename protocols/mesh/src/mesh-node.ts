@@ -3,7 +3,7 @@
  * Distributed Data and Phoenix Presence. The data is a delta-state CRDT (Almeida, Shoker and Baquero, _Delta state
  * replicated data types_, 2018, §7).
  *
- * - A write changes the local replica at once (`replica.ts`). Its _delta_, here called a change, has a new _dot_ and
+ * - A write changes the local replica at once (`causal-replica.ts`). Its _delta_, here called a change, has a new _dot_ and
  *   names the dots that it replaces. Replicas apply changes in causal order, so a version vector is the whole _causal
  *   context_.
  * - The changes go straight to every member of a small mesh, and over Plumtree (Leitão, Pereira and Rodrigues, _Epidemic
@@ -29,15 +29,15 @@ import type { Change, Write } from "./change.ts";
 import { ClockCheck } from "./clock-check.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Expiry } from "./expiry.ts";
-import { actorBornAt, bornMs, FIRST, type Generation, isPruned } from "./generation.ts";
-import { Handover, HEIRS } from "./handover.ts";
+import { actorStartedAt, startMsOf, FIRST, type Generation, isPruned } from "./generation.ts";
+import { Handover, RECIPIENTS } from "./handover.ts";
 import { Joining } from "./joining.ts";
 import { Journal } from "./journal.ts";
 import { Membership, type MembershipEvent } from "./membership.ts";
 import { Messaging } from "./messaging.ts";
 import { NEIGHBOURS } from "./neighbours.ts";
 import { Pruning } from "./pruning.ts";
-import { Replica, type StateHeader } from "./replica.ts";
+import { CausalReplica, type StateHeader } from "./causal-replica.ts";
 import type {
   Ctx,
   Digest,
@@ -55,11 +55,11 @@ const SAVES = 32;
 
 /** Replacements for parts of the node. Tests use them to plant bugs. */
 export interface MeshParts {
-  readonly replica?: Replica;
+  readonly replica?: CausalReplica;
   readonly pruning?: Pruning;
   readonly confirmations?: Confirmations;
   readonly expiry?: Expiry;
-  readonly messaging?: (replica: Replica) => Messaging;
+  readonly messaging?: (replica: CausalReplica) => Messaging;
   readonly joining?: Joining;
   readonly handover?: Handover;
 }
@@ -67,7 +67,7 @@ export interface MeshParts {
 export class MeshNode implements Process<MeshVocabulary> {
   /** The actor under which this member writes. It is also the member's name in SWIM. */
   actor: Actor = "";
-  readonly replica: Replica;
+  readonly replica: CausalReplica;
   readonly clockCheck: ClockCheck = new ClockCheck();
   private readonly config: MeshConfig;
   private readonly membership: Membership;
@@ -90,7 +90,7 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
     this.config = Object.freeze(config);
-    this.replica = parts.replica ?? new Replica(config.bufferBytes);
+    this.replica = parts.replica ?? new CausalReplica(config.bufferBytes);
     this.pruning = parts.pruning ?? new Pruning(config);
     this.confirmations = parts.confirmations ?? new Confirmations();
     this.messaging = parts.messaging?.(this.replica) ?? new Messaging(config, this.replica);
@@ -110,8 +110,8 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   recover(record: MeshRecord): void {
     this.journal.recover(record, this.replica);
-    if (record.type !== "progress") return;
-    this.pruning.progress = record;
+    if (record.type !== "pruningState") return;
+    this.pruning.state = record;
     this.previous = record.actor;
   }
 
@@ -124,7 +124,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     // after it had recorded the pruning, but before it had recorded that the proposal is finished.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
     this.messaging.start(ctx);
-    this.becomeNew(ctx);
+    this.startNewActor(ctx);
     ctx.setTimer("tick", 1, this.config.intervalMs);
   }
 
@@ -192,11 +192,11 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "welcome":
         if (this.joining.onWelcome(ctx, from, message)) this.messaging.adopt(ctx, message.cursors);
         return;
-      case "bequest":
+      case "handoverRequest":
         this.messaging.expect(ctx, from, message.actor, message.published);
-        return this.handover.onBequest(ctx, from, message, replica, antiEntropy);
-      case "inherited":
-        return this.handover.onAnswer(ctx, message.heir, message.isTaken);
+        return this.handover.onRequest(ctx, from, message, replica, antiEntropy);
+      case "handoverReply":
+        return this.handover.onReply(ctx, message.recipient, message.isAccepted);
       case "cursors":
       case "resend":
       case "resent":
@@ -294,8 +294,8 @@ export class MeshNode implements Process<MeshVocabulary> {
    */
   protected newActor(ctx: Ctx): Actor {
     const { horizonMs } = this.replica.generation;
-    const earliestMs = Math.max(horizonMs, bornMs(this.actor || (this.previous ?? "0"))) + 1;
-    return actorBornAt(Math.max(this.wallMs(ctx), earliestMs), ctx.choose(2 ** 32));
+    const earliestMs = Math.max(horizonMs, startMsOf(this.actor || (this.previous ?? "0"))) + 1;
+    return actorStartedAt(Math.max(this.wallMs(ctx), earliestMs), ctx.choose(2 ** 32));
   }
 
   private onHello(ctx: Ctx, from: NodeId, seed: NodeId): void {
@@ -305,7 +305,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     ctx.sendEagerly(from, { type: "welcome", seed, actor, held, cursors, isJoining, others });
   }
 
-  private becomeNew(ctx: Ctx): void {
+  private startNewActor(ctx: Ctx): void {
     this.actor = this.newActor(ctx);
     this.membership.start(ctx, this.actor);
     this.save(ctx);
@@ -318,7 +318,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private onLeave(ctx: Ctx, id: RequestId): void {
     for (const entry of this.tracked()) this.write(ctx, { ...entry, type: "write", value: undefined });
     this.sendQueued(ctx);
-    this.messaging.gossip(ctx, this.membership.sample(ctx, HEIRS), this.members);
+    this.messaging.gossip(ctx, this.membership.sample(ctx, RECIPIENTS), this.members);
     this.leaving.push(id);
     this.membership.leave(ctx);
   }
@@ -464,10 +464,10 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (ctx.now - this.savedAt >= pruneAfterMs / SAVES) this.save(ctx);
     this.expiry.onTick(ctx, replica.store, this.wallMs(ctx));
     this.antiEntropy.transfer.onTick(ctx, replica);
-    this.journal.shorten(ctx, replica);
+    this.journal.compact(ctx, replica);
     membership.reconnect(ctx);
     // If this tick is late, this member is overloaded, and the others' silence says nothing about them.
-    if (elapsedMs < 1.25 * intervalMs) membership.callRoll(ctx);
+    if (elapsedMs < 1.25 * intervalMs) membership.probeRings(ctx);
     // A suspicion changes the neighbours too, but causes no membership event.
     this.broadcast.setNeighbours(membership.onRings);
     this.joining.onTick(ctx);
@@ -561,13 +561,13 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.confirmations.abort(ctx);
     ctx.outputEagerly({ type: "pruned" });
     if (this.leaving.length > 0) return;
-    this.becomeNew(ctx);
+    this.startNewActor(ctx);
     for (const entry of tracked) this.write(ctx, { ...entry, type: "write" });
   }
 
   private save(ctx: Ctx): void {
     this.savedAt = ctx.now;
-    this.journal.append(ctx, { type: "progress", actor: this.actor, ...this.pruning.progress });
+    this.journal.append(ctx, { type: "pruningState", actor: this.actor, ...this.pruning.state });
   }
 
   private wallMs(ctx: Ctx): number {

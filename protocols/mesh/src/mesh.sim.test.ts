@@ -162,7 +162,7 @@ for (const [side, other] of [
   });
 }
 
-test("an old disk that returns after several prunings changes nothing", () => {
+test("a member that restarts from an old disk after several prunings changes no data", () => {
   const cluster = new Cluster("a b c");
   cluster.write("c", "deleted", "");
   cluster.count("c", 100);
@@ -181,7 +181,7 @@ test("an old disk that returns after several prunings changes nothing", () => {
   assert.deepEqual(cluster.pruned, ["c"]);
 });
 
-test("time for which all members are stopped prunes none of them", () => {
+test("no member is pruned for the time in which all members were stopped", () => {
   const cluster = new Cluster("a b");
   cluster.simulation.partition(["a"]);
   cluster.count("a", 1);
@@ -196,7 +196,7 @@ test("time for which all members are stopped prunes none of them", () => {
   assert.deepEqual(cluster.pruned, []);
 });
 
-test("metadata stays bounded although no process lives for a period", () => {
+test("metadata stays bounded although every process ends within one pruning period", () => {
   const cluster = new Cluster("a b c");
   let most = 0;
   for (let run = 0; run < 60; run++) {

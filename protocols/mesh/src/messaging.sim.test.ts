@@ -141,7 +141,7 @@ for (const size of [3, 20]) {
 }
 
 for (const size of [3, 6, 12]) {
-  test(`among ${size} members, one that stands still does not delay the messages between the others`, () => {
+  test(`among ${size} members, one that is paused does not delay the messages between the others`, () => {
     const nodes = named(size);
     const mesh = started(...nodes);
     for (const still of nodes.slice(0, 3)) {

@@ -29,7 +29,7 @@ import {
   type Publication,
   publicationBytes,
 } from "./message-store.ts";
-import type { Replica } from "./replica.ts";
+import type { CausalReplica } from "./causal-replica.ts";
 import type { Ctx, Member, MeshConfig, MessagingMessage, Resend } from "./vocabulary.ts";
 
 /** What this member knows about one publisher's messages. */
@@ -49,7 +49,7 @@ interface Stream {
 }
 
 /** What messaging needs to know about the data. */
-type Writes = Pick<Replica, "counterOf" | "hasSeen">;
+type Writes = Pick<CausalReplica, "counterOf" | "hasSeen">;
 type Members = ReadonlyMap<Actor, Member>;
 
 /** A member keeps messages for this many intervals, and waits equally long for a missing one. */

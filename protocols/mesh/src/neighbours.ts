@@ -10,7 +10,7 @@
  *
  * SWIM probes one member at a time, and more slowly after each failed probe. If many members fail together, it would
  * take minutes to get past them on the rings, and the survivors would be cut off from each other. So while any member is
- * suspected, each member holds a _roll call_ (mesh-R29): it pings all its neighbours at once, and suspects those that do
+ * suspected, each member runs a _ring probe_ (mesh-R29): it pings all its neighbours at once, and suspects those that do
  * not answer. Behind each run of suspects it pings twice as many further members, so that it crosses a gap in a
  * logarithmic number of steps.
  */
@@ -31,7 +31,7 @@ const RINGS = [0, 1, 2];
 const DIRECTIONS = [0, 1, 2, 3, 4, 5];
 /** The usual number of a member's neighbours in a large mesh. */
 export const NEIGHBOURS: number = DIRECTIONS.length;
-/** A member that has not answered a roll call is suspected after this many intervals. */
+/** A member that has not answered a ring probe is suspected after this many intervals. */
 const SILENT_TICKS = 2;
 
 /** A SWIM node that probes and gossips only among its neighbours. */
@@ -42,14 +42,14 @@ export class NeighbourSwim extends Swim {
   /** The closest member in each direction, or `undefined` if it has to be searched for. */
   private readonly closest: (Name | undefined)[] = DIRECTIONS.map(() => undefined);
   private probes = 0;
-  /** The members that have not answered a roll call, as they were when it began, and for how many intervals. */
+  /** The members that have not answered a ring probe, as they were when it began, and for how many intervals. */
   private readonly silent: Map<NodeId, { readonly member: MemberRecord; ticks: number }> = new Map();
-  /** The members that the roll call has pinged in this interval. */
-  private readonly called: Set<Name> = new Set();
+  /** The members that the ring probe has pinged in this interval. */
+  private readonly pinged: Set<Name> = new Set();
 
   constructor(config: SwimConfig, self: NodeId) {
     super(config);
-    this.own = placesOf(self);
+    this.own = positionsOf(self);
   }
 
   get isSmall(): boolean {
@@ -57,8 +57,8 @@ export class NeighbourSwim extends Swim {
   }
 
   add(name: Name, address: NodeId): void {
-    const places = placesOf(address);
-    const distances = DIRECTIONS.map((d) => ((places[d >> 1]! - this.own[d >> 1]!) * (d % 2 === 0 ? 1 : -1)) >>> 0);
+    const positions = positionsOf(address);
+    const distances = DIRECTIONS.map((d) => ((positions[d >> 1]! - this.own[d >> 1]!) * (d % 2 === 0 ? 1 : -1)) >>> 0);
     this.distances.set(name, distances);
     for (const [d, other] of this.closest.entries()) {
       if (other !== undefined && distances[d]! < this.distances.get(other)![d]!) this.closest[d] = name;
@@ -75,19 +75,19 @@ export class NeighbourSwim extends Swim {
     super.onMessage(ctx, from, message);
   }
 
-  /** A member that refuses the roll call's connection is suspected at once, and the roll call goes on behind it. */
+  /** A member that refuses the ring probe's connection is suspected at once, and the ring probe goes on behind it. */
   override onUnreachable(ctx: Ctx, address: NodeId): void {
     super.onUnreachable(ctx, address);
     if (!this.silent.has(address)) return;
     this.suspect(ctx, address);
-    this.callNext(ctx);
+    this.pingTargets(ctx);
   }
 
   /** Suspects the members that have stayed silent, and pings again. Call it once per interval. */
-  callRoll(ctx: Ctx): void {
-    for (const [address, call] of this.silent) if (++call.ticks >= SILENT_TICKS) this.suspect(ctx, address);
-    this.called.clear();
-    this.callNext(ctx);
+  probeRings(ctx: Ctx): void {
+    for (const [address, probe] of this.silent) if (++probe.ticks >= SILENT_TICKS) this.suspect(ctx, address);
+    this.pinged.clear();
+    this.pingTargets(ctx);
   }
 
   /** Picks random neighbours that match `filter`. */
@@ -132,15 +132,15 @@ export class NeighbourSwim extends Swim {
     this.states.onSuspect(ctx, { type: "suspect", node, incarnation, from: this.config.name });
   }
 
-  private callNext(ctx: Ctx): void {
+  private pingTargets(ctx: Ctx): void {
     if (this.states.suspicions.size === 0 || this.states.leaving) return;
-    for (const member of DIRECTIONS.flatMap((d) => this.rollOf(d))) {
-      if (!this.called.has(member.name)) this.call(ctx, member);
+    for (const member of DIRECTIONS.flatMap((d) => this.targetsOf(d))) {
+      if (!this.pinged.has(member.name)) this.ping(ctx, member);
     }
   }
 
   /** The members to ping in one direction: the closest one, or the closest suspects and twice as many behind them. */
-  private rollOf(d: number): readonly MemberRecord[] {
+  private targetsOf(d: number): readonly MemberRecord[] {
     const closest = this.members.get((this.closest[d] ??= this.search(d, () => true)) ?? "");
     if (closest?.state === "alive") return [closest];
     const ring = [...this.distances]
@@ -150,10 +150,10 @@ export class NeighbourSwim extends Swim {
     return suspects < 0 ? ring : ring.slice(0, 3 * suspects);
   }
 
-  private call(ctx: Ctx, member: MemberRecord): void {
+  private ping(ctx: Ctx, member: MemberRecord): void {
     const { name: node, address, incarnation, state } = member;
     const from = this.config.name;
-    this.called.add(node);
+    this.pinged.add(node);
     if (!this.silent.has(address)) this.silent.set(address, { member, ticks: 0 });
     // No probe has the sequence number 0. A suspect hears of the suspicion first, so that its ack carries the refutation.
     const ping = { type: "ping", seq: 0, node, source: { name: from, address: ctx.self } } as const;
@@ -171,6 +171,6 @@ export class NeighbourSwim extends Swim {
   }
 }
 
-function placesOf(address: NodeId): readonly number[] {
+function positionsOf(address: NodeId): readonly number[] {
   return RINGS.map((ring) => shortFingerprint([address, ring]));
 }

@@ -5,7 +5,7 @@ import { VersionVector } from "@quorate/clocks";
 
 import { FIRST, successor } from "./generation.ts";
 import { Pruning } from "./pruning.ts";
-import { Replica } from "./replica.ts";
+import { CausalReplica } from "./causal-replica.ts";
 
 const DAY_MS = 86_400_000;
 const CONFIG = {
@@ -19,8 +19,8 @@ const CONFIG = {
 };
 
 /** A replica that has pruned one actor. */
-function without(actor: string): Replica {
-  const replica = new Replica(CONFIG.bufferBytes);
+function without(actor: string): CausalReplica {
+  const replica = new CausalReplica(CONFIG.bufferBytes);
   replica.prune(successor(FIRST, 1, VersionVector.of([[actor, 1]]), []));
   return replica;
 }
@@ -34,7 +34,7 @@ function decisions(leadMs: number): readonly string[] {
   return sides.map((side, at) => new Pruning(CONFIG).decide(side, sides[1 - at]!.snapshot(), leadMs)).toSorted();
 }
 
-test("one of two equal sides prevails, although each sees the other one some ticks ahead", () => {
+test("one of two equal sides of a partition wins, although each believes that the other has more weight", () => {
   assert.deepEqual(decisions(5000), ["ignore", "rebase"]);
   assert.deepEqual(decisions(-5000), ["ignore", "rebase"]);
 });

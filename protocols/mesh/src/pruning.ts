@@ -12,9 +12,9 @@
 
 import { type Actor, VersionVector } from "@quorate/clocks";
 
-import { bornMs, FIRST, follows, type Generation, isPruned, keepsAll, successor } from "./generation.ts";
-import type { Replica, StateHeader } from "./replica.ts";
-import type { MeshConfig, Progress } from "./vocabulary.ts";
+import { startMsOf, FIRST, follows, type Generation, isPruned, keepsAll, successor } from "./generation.ts";
+import type { CausalReplica, StateHeader } from "./causal-replica.ts";
+import type { MeshConfig, PruningState } from "./vocabulary.ts";
 
 /** The actors that are members now. */
 interface Members {
@@ -29,7 +29,7 @@ interface Members {
  */
 const STEPS = 8;
 
-export class Pruning implements Progress {
+export class Pruning implements PruningState {
   proposal: Generation = FIRST;
   ageMs = 0;
   weight = 0;
@@ -45,11 +45,11 @@ export class Pruning implements Progress {
     this.waitMs = 3 * intervalMs;
   }
 
-  get progress(): Progress {
+  get state(): PruningState {
     return { proposal: this.proposal, ageMs: this.ageMs, weight: this.weight };
   }
 
-  set progress({ proposal, ageMs, weight }: Progress) {
+  set state({ proposal, ageMs, weight }: PruningState) {
     this.adopt(proposal, proposal.pruned.size > 0 ? ageMs : 0);
     this.weight = weight;
   }
@@ -63,12 +63,12 @@ export class Pruning implements Progress {
    * Called periodically to advance the timers of pruning. Then proposes to prune the absent actors, or corrects the
    * current proposal if it has become wrong (mesh-R4).
    */
-  advance(elapsedMs: number, wallMs: number, replica: Replica, members: Members): void {
+  advance(elapsedMs: number, wallMs: number, replica: CausalReplica, members: Members): void {
     this.ageMs += elapsedMs;
     this.weight += elapsedMs * members.size;
     // Do not prune an actor whose start time is far in the future, as after a start with a wrong clock. Pruning an
     // actor also prunes all unknown actors that started before it. That would include members that have yet to start.
-    const isAbsent = (actor: Actor): boolean => !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
+    const isAbsent = (actor: Actor): boolean => !members.has(actor) && startMsOf(actor) < wallMs + this.periodMs / 2;
     if (this.proposal.pruned.size > 0) return this.amend(replica, members, isAbsent);
     const absent = this.ageMs < this.waitMs ? [] : replica.actors.filter(isAbsent);
     if (absent.length === 0) return;
@@ -95,7 +95,7 @@ export class Pruning implements Progress {
    * `weight` is the total running time of the other side's members, which decides such conflicts. If our side wins
    * narrowly, this method raises our weight, until the other side sees that it has lost.
    */
-  decide(replica: Replica, theirs: StateHeader, weight: number): "join" | "rebase" | "ignore" {
+  decide(replica: CausalReplica, theirs: StateHeader, weight: number): "join" | "rebase" | "ignore" {
     const { generation: mine } = replica;
     const { generation } = theirs;
     if (generation.id === mine.id) return "join";
@@ -122,7 +122,7 @@ export class Pruning implements Progress {
    * of its changes than the proposal says. No actor is ever added, so members that come and go cannot delay pruning
    * forever.
    */
-  private amend(replica: Replica, members: Members, isAbsent: (actor: Actor) => boolean): void {
+  private amend(replica: CausalReplica, members: Members, isAbsent: (actor: Actor) => boolean): void {
     const { proposal } = this;
     const { generation } = replica;
     // The proposal may name changes that only the proposing member had, and that member may be gone. Stop waiting for

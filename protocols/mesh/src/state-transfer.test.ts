@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { collectionOf } from "./change.ts";
-import { Replica } from "./replica.ts";
+import { CausalReplica } from "./causal-replica.ts";
 import { StateTransfer } from "./state-transfer.ts";
 import type { Ctx, Piece } from "./vocabulary.ts";
 
 test("a transfer never mixes the pieces of two snapshots", () => {
   const bufferBytes = 1000;
-  const replica = new Replica(bufferBytes);
+  const replica = new CausalReplica(bufferBytes);
   for (let i = 0; i < 500; i++) replica.increment("1-a", { collection: collectionOf("counter", `c${i}`), amount: 1 });
 
   /** Returns the first two pieces of a new snapshot, which a restarted sender takes if a pull reaches it again. */
@@ -40,7 +40,7 @@ test("a transfer never mixes the pieces of two snapshots", () => {
 
 test("an answer grows with the writes since the previous one, and shrinks to one piece when they stop", () => {
   const bufferBytes = 1000;
-  const [replica, sender] = [new Replica(bufferBytes), new StateTransfer(bufferBytes)];
+  const [replica, sender] = [new CausalReplica(bufferBytes), new StateTransfer(bufferBytes)];
   let offset = 0;
 
   /** Makes some writes, pulls once, and returns the number of pieces in the answer. */

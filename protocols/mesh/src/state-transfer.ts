@@ -11,7 +11,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Replica, Snapshot, StateHeader } from "./replica.ts";
+import type { CausalReplica, Snapshot, StateHeader } from "./causal-replica.ts";
 import { pieceBytes, pieceOf } from "./table.ts";
 import type { Ctx, Piece, Pull } from "./vocabulary.ts";
 
@@ -21,7 +21,7 @@ const SILENT_TICKS = 10;
  * Either side gives a transfer up after this many intervals without progress. The limit is high because pieces may wait
  * in a slow receiver's queue for a long time.
  */
-const PATIENCE_TICKS = 60;
+const STALLED_TICKS = 60;
 /** An answer has this many bytes of state for each byte of changes since the previous answer. */
 const STATE_PER_CHANGE = 4;
 /** The most pieces in one answer. They are 8 MiB by default, which is well within what a connection buffers. */
@@ -81,7 +81,7 @@ export class StateTransfer {
   }
 
   /** Sends the pieces from the requested offset on. A request for the end of the snapshot releases it. */
-  onPull(ctx: Ctx, from: NodeId, { id, offset, isRetry }: Pull, replica: Replica, weight: number): void {
+  onPull(ctx: Ctx, from: NodeId, { id, offset, isRetry }: Pull, replica: CausalReplica, weight: number): void {
     if (offset === 0 && this.outgoing.get(from)?.id !== id) {
       const nonce = ctx.choose(2 ** 32);
       this.outgoing.set(from, {
@@ -142,7 +142,7 @@ export class StateTransfer {
   }
 
   /** Ends the incoming transfer, whether or not all pieces have arrived, and lets the sender release its snapshot. */
-  end(ctx: Ctx, replica: Replica): void {
+  end(ctx: Ctx, replica: CausalReplica): void {
     const { from, id } = this.incoming!;
     ctx.sendEagerly(from, { type: "pull", id, offset: Number.MAX_SAFE_INTEGER, isRetry: false });
     this.incoming = undefined;
@@ -150,13 +150,13 @@ export class StateTransfer {
   }
 
   /** Repeats a request that was lost, and gives up transfers that have stalled. Call it once per interval. */
-  onTick(ctx: Ctx, replica: Replica): void {
+  onTick(ctx: Ctx, replica: CausalReplica): void {
     for (const [to, outgoing] of this.outgoing) {
-      if (++outgoing.idleTicks > PATIENCE_TICKS) this.outgoing.delete(to);
+      if (++outgoing.idleTicks > STALLED_TICKS) this.outgoing.delete(to);
     }
     const { incoming } = this;
     if (incoming === undefined) return;
-    if (++incoming.idleTicks > PATIENCE_TICKS || ++incoming.silentTicks > SILENT_TICKS) this.end(ctx, replica);
+    if (++incoming.idleTicks > STALLED_TICKS || ++incoming.silentTicks > SILENT_TICKS) this.end(ctx, replica);
     else if (incoming.idleTicks % RETRY_TICKS === 0) this.pull(ctx, true);
   }
 

@@ -23,13 +23,13 @@ interface Versions {
 }
 
 /** Keys in one flat list: collection, key, collection, key … */
-export type Places = string[];
+export type KeyList = string[];
 
 /** Another replica's state while it arrives in pieces. */
 interface Staged {
   readonly table: Table;
   /** The keys whose entries differed from ours when they arrived. They are reported as changed after the join. */
-  readonly differing: Places;
+  readonly differing: KeyList;
   /**
    * The keys from which this replica may have removed entries that the staged state still has. The join has to merge
    * only these keys and the keys that this replica has; it takes all others as they are.
@@ -46,14 +46,14 @@ export class Store {
   /** Keys that have changed since {@link takeChanged}. */
   private changed: Map<Collection, Set<string>> = new Map();
   /** Keys that a join has changed, and that have not been reported yet. */
-  private unreported: Places = [];
+  private unreported: KeyList = [];
 
   /** The estimated encoded size of all entries, in bytes. */
   get bytes(): number {
     return this.table.bytes;
   }
 
-  /** The same for the pieces of another replica's state that have arrived so far. */
+  /** The estimated encoded size of the pieces of another replica's state that have arrived so far. */
   get stagedBytes(): number {
     return this.staged?.table.bytes ?? 0;
   }
@@ -155,9 +155,9 @@ export class Store {
   // Expiry.
 
   /** Returns the keys that have expired entries. Unless none can have expired yet, this looks at every key. */
-  findExpired(nowMs: number): Places {
+  findExpired(nowMs: number): KeyList {
     const { table } = this;
-    const found: Places = [];
+    const found: KeyList = [];
     if (table.earliestMs > nowMs) return found;
     let earliestMs = Infinity;
     table.forEach((collection, key, packed) => {

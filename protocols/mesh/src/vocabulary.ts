@@ -6,7 +6,7 @@ import type { Context, NodeId, VocabularyOf, RequestId } from "@quorate/kernel";
 
 import type { Change, Collection, Increment, Write } from "./change.ts";
 import type { Generation } from "./generation.ts";
-import type { StateHeader } from "./replica.ts";
+import type { StateHeader } from "./causal-replica.ts";
 import type { Rows } from "./table.ts";
 import type { MessageBatch, Publication } from "./message-store.ts";
 
@@ -101,10 +101,10 @@ export interface SeedFailure {
 }
 
 /** Asks the receiver to take over the data of the sender, which is leaving. */
-export interface Bequest {
-  readonly type: "bequest";
+export interface HandoverRequest {
+  readonly type: "handoverRequest";
   /** The address to which the request was sent. It may be another name for the receiver's own address. */
-  readonly heir: NodeId;
+  readonly recipient: NodeId;
   readonly held: StateHeader;
   readonly actor: Actor;
   /** The number of messages that the sender has published. */
@@ -131,7 +131,7 @@ export interface Piece {
   readonly total: number;
   /** Only the first piece has the header. */
   readonly header: StateHeader | undefined;
-  /** The sender's {@link Progress.weight}. */
+  /** The sender's {@link PruningState.weight}. */
   readonly weight: number;
   readonly rows: Rows;
   /** Whether this is the last piece of the answer, so that the receiver has to ask for more. */
@@ -176,9 +176,9 @@ export type MeshMessage =
   /** Asks a seed what it holds. */
   | { readonly type: "hello"; readonly seed: NodeId }
   | Welcome
-  | Bequest
-  /** Answers a `bequest`: the sender now has that data, or refuses because it is leaving too. */
-  | { readonly type: "inherited"; readonly heir: NodeId; readonly isTaken: boolean }
+  | HandoverRequest
+  /** Answers a `handoverRequest`: the sender now has that data, or refuses because it is leaving too. */
+  | { readonly type: "handoverReply"; readonly recipient: NodeId; readonly isAccepted: boolean }
   | MessagingMessage
   | Digest
   | { readonly type: "proposal"; readonly proposal: Generation; readonly ageMs: number }
@@ -211,7 +211,7 @@ export type MeshMessage =
   | { readonly type: "confirmed"; readonly dot: Dot };
 
 /** The state of pruning that survives a restart. */
-export interface Progress {
+export interface PruningState {
   /**
    * The proposal for which actors to prune next. `FIRST` means that there is none. A proposal that prunes nothing
    * serves to withdraw the proposals of earlier rounds.
@@ -239,7 +239,7 @@ export type MeshRecord =
       readonly changes: readonly Change[];
     }
   | { readonly type: "prune"; readonly generation: Generation }
-  | ({ readonly type: "progress"; readonly actor: Actor } & Progress);
+  | ({ readonly type: "pruningState"; readonly actor: Actor } & PruningState);
 
 export type MeshRequest =
   /**

@@ -68,10 +68,10 @@ test("a member whose seed leads only to itself says that it is alone", async (t)
   assert.ok(message.includes(`${host}:7946 (this member itself)`), message);
 });
 
-test("a seed that falls silent after the first greeting does not make a join reject", async (t) => {
+test("a seed that falls silent after the first hello does not make a join reject", async (t) => {
   const [seed, logger] = [await member(t, "seed"), new Warnings()];
-  let greetings = 0;
-  dropMessages(t, ({ type }, from) => from === seed.address || (type === "hello" && greetings++ > 0));
+  let hellos = 0;
+  dropMessages(t, ({ type }, from) => from === seed.address || (type === "hello" && hellos++ > 0));
   await member(t, "a", { seeds: [seed.address], logger });
   assert.match(await logger.of("unreachable"), /no answer in time/);
 });

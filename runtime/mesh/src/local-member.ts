@@ -24,7 +24,7 @@ import { DataDirectory, type Wal } from "@quorate/storage";
 import { MeshError, type Warning } from "./errors.ts";
 import type { MeshSettings } from "./options.ts";
 import { keysOf } from "./secrets.ts";
-import { resolveSeeds, Solitude } from "./seeds.ts";
+import { resolveSeeds, IsolationCheck } from "./seeds.ts";
 import { Transport } from "./transport.ts";
 
 export interface MemberEvents {
@@ -50,7 +50,7 @@ export class LocalMember {
   /** Whether this member has found data on its disk. */
   hasRecovered = false;
   private readonly intervalMs: number;
-  private readonly solitude = new Solitude();
+  private readonly isolation = new IsolationCheck();
   private resolving: NodeJS.Timeout | undefined;
   private readonly settings: MeshSettings;
   private readonly events: MemberEvents;
@@ -81,7 +81,7 @@ export class LocalMember {
     return this.transport!.address;
   }
 
-  /** If a seed receives this member's greetings but cannot connect back, returns the reason that it gives. */
+  /** If a seed receives this member's `hello` messages but cannot connect back, returns the reason that it gives. */
   connectBackFault(seed: string): string | undefined {
     return this.transport!.connectBackFault(seed);
   }
@@ -177,7 +177,7 @@ export class LocalMember {
     this.driver!.request({ type: "clock", wallMs: Date.now() }, ignore);
     this.driver!.request({ type: "seeds", addresses }, ignore);
     const isAlone = this.node.members.size === 1 && this.closed === undefined;
-    const warning = this.solitude.check(isAlone, { addresses, faults }, this.address);
+    const warning = this.isolation.check(isAlone, { addresses, faults }, this.address);
     if (warning !== undefined) this.events.onWarning(warning);
     const again = (): void => void this.updateSeeds();
     this.resolving = setTimeout(again, RESOLVE_INTERVALS * this.intervalMs).unref();

@@ -99,7 +99,7 @@ test("the presence of a crashed member leaves no names behind", async (t) => {
   b.counter("room/1").increment();
 });
 
-test("tracking, listing and news of members read none of a crashed member's presence", async (t) => {
+test("track, list and membership events do not read a crashed member's presence entries", async (t) => {
   const a = await member(t, "a", { pruneAfterMs: 600_000 });
   for (let i = 0; i < 100; i++) a.presence("online").track(`gone ${i}`, {});
   const b = await member(t, "b", { seeds: [a.address], pruneAfterMs: 600_000 });

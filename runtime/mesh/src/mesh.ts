@@ -167,7 +167,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     const started = mesh.member.start();
     try {
       await waitFor(
-        started.then(() => mesh.meetSeeds()),
+        started.then(() => mesh.joinSeeds()),
         { signal, timeoutMs },
         "the other members' data has not arrived",
       );
@@ -278,7 +278,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    */
   counter(name: string, ...more: never[]): MeshCounter {
     refuseOptions(more, "pass ttlMs with each write");
-    return new MeshCounter(this.place("counter", name));
+    return new MeshCounter(this.namedValue("counter", name));
   }
 
   /**
@@ -288,7 +288,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    */
   set(name: string, ...more: never[]): MeshSet {
     refuseOptions(more, "pass ttlMs with each write");
-    return new MeshSet(this.place("set", name));
+    return new MeshSet(this.namedValue("set", name));
   }
 
   /**
@@ -298,7 +298,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    */
   register<T = Json>(name: string, ...more: never[]): MeshRegister<T> {
     refuseOptions(more, "pass ttlMs with each write");
-    return new MeshRegister(this.place("register", name));
+    return new MeshRegister(this.namedValue("register", name));
   }
 
   /**
@@ -308,7 +308,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    */
   presence<T = Json>(name: string, ...more: never[]): MeshPresence<T> {
     refuseOptions(more, "pass ttlMs with each write");
-    return new MeshPresence(this.place("presence", name));
+    return new MeshPresence(this.namedValue("presence", name));
   }
 
   /**
@@ -383,7 +383,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     return this.close();
   }
 
-  private async meetSeeds(): Promise<void> {
+  private async joinSeeds(): Promise<void> {
     const { member } = this;
     if (member.closed === undefined) await member.updateSeeds();
     if (member.closed !== undefined) throw member.closed;
@@ -395,7 +395,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   /** @throws MeshError `wrongSecret` or `unreachable` if that is why a seed has failed. */
   private reportSeeds(found: Found, failures: readonly SeedFailure[]): void {
     // A seed that accepts our secret but connects with another one only seems silent, because we refuse its answer. A
-    // stranger can cause the same warning, so it counts only if no member of the mesh has answered.
+    // process outside the mesh can cause the same warning, so it counts only if no member of the mesh has answered.
     const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
     const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
     if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
@@ -450,10 +450,10 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     return this.settings.dataDir === undefined && store.collections("").some(isData);
   }
 
-  private place(type: DataType, name: string): NamedValue {
-    const place = new NamedValue(this.member, collectionOf(type, checkName(name)));
-    place.checkType();
-    return place;
+  private namedValue(type: DataType, name: string): NamedValue {
+    const value = new NamedValue(this.member, collectionOf(type, checkName(name)));
+    value.checkType();
+    return value;
   }
 
   private onOutput(output: MeshOutput): void {
@@ -470,8 +470,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
     if (name.startsWith(RESERVED)) return;
-    const place = new NamedValue(this.member, output.collection);
-    const conflict = place.hasData ? place.conflict() : undefined;
+    const value = new NamedValue(this.member, output.collection);
+    const conflict = value.hasData ? value.conflict() : undefined;
     if (conflict !== undefined && !this.conflicts.has(name))
       this.warn({ reason: "wrongType", message: conflict.message });
     if (conflict === undefined) this.conflicts.delete(name);

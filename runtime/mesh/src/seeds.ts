@@ -51,7 +51,7 @@ const CHECKS_ALONE = 3;
  * Notices that a member stays alone although it has seeds. Such a member serves requests as usual, so without a warning
  * nobody would see that its counters and messages no longer reach the other instances.
  */
-export class Solitude {
+export class IsolationCheck {
   private checks = 0;
 
   /** Returns a warning once for each period in which the member at `self` is alone. */

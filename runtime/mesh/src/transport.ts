@@ -87,8 +87,8 @@ const UNSENT_BYTES = 32 << 20;
  * sent fewer may merely have frozen, so its silence does not show that the member is unreachable.
  */
 const RECEIPTS = 5;
-/** A seed replaces its older connections to a joining member at that member's third greeting. */
-const REDIAL_GREETINGS = 3;
+/** A seed replaces its older connections to a joining member at that member's third `hello`. */
+const REDIAL_HELLOS = 3;
 
 interface Introduction {
   readonly version: number;
@@ -259,7 +259,7 @@ export class Transport {
 
   private accept(incoming: Incoming): void {
     let from: NodeId | undefined;
-    let greetings = 0;
+    let hellos = 0;
     const acceptedAt = performance.now();
     const connection = new FramedConnection(incoming, {
       decode: lengthPrefixed,
@@ -273,7 +273,7 @@ export class Transport {
           const message = decode(meshMessageCodec, new Uint8Array(body));
           if (message.type === "hello") {
             connection.send(this.receiptFor(from));
-            if (++greetings === REDIAL_GREETINGS) this.dropLinks(from, acceptedAt);
+            if (++hellos === REDIAL_HELLOS) this.dropLinks(from, acceptedAt);
           }
           this.events.onMessage(from, message);
         }

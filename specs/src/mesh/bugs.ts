@@ -13,7 +13,7 @@ import {
   type MessageBatch,
   Messaging,
   Pruning,
-  Replica,
+  CausalReplica,
 } from "@quorate/mesh";
 
 import { type Planted, planted } from "../log/planted.ts";
@@ -24,13 +24,13 @@ class KeepsItsActor extends MeshNode {
   }
 }
 
-class RemovesEarly extends Replica {
+class RemovesEarly extends CausalReplica {
   protected override isReady(change: Change): boolean {
     return super.isReady({ ...change, removes: [] });
   }
 }
 
-class IncrementsEarly extends Replica {
+class IncrementsEarly extends CausalReplica {
   protected override isReady(change: Change): boolean {
     return super.isReady({ ...change, target: undefined });
   }
@@ -42,13 +42,13 @@ class ExpiresEarly extends Expiry {
   }
 }
 
-class PrunesWhatItHas extends Replica {
+class PrunesWhatItHas extends CausalReplica {
   override canPrune(_next: Generation): boolean {
     return true;
   }
 }
 
-class ForgetsPrunedActors extends Replica {
+class ForgetsPrunedActors extends CausalReplica {
   override hasSeen({ actor, counter }: Dot): boolean {
     return counter <= this.counterOf(actor);
   }
@@ -67,7 +67,7 @@ class PrunesAtOnce extends Pruning {
 }
 
 class ConfirmsEverything extends Confirmations {
-  protected override storedOf(_replica: Replica, dot: Dot): number {
+  protected override storedOf(_replica: CausalReplica, dot: Dot): number {
     return dot.counter;
   }
 }

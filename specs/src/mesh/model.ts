@@ -10,7 +10,7 @@ import {
   type Generation,
   isPruned,
   type MeshRequest,
-  type Replica,
+  type CausalReplica,
   typeOf,
 } from "@quorate/mesh";
 
@@ -61,14 +61,14 @@ export class MeshModel {
     this.generations.set(id, history);
   }
 
-  historyOf(replica: Replica): History {
+  historyOf(replica: CausalReplica): History {
     const history = new Map(this.generations.get(replica.generation.id));
     for (const actor of replica.actors) history.set(actor, replica.counterOf(actor));
     return history;
   }
 
   /** Records a write, an increment or a delete. Several writes in a row may have the same dot (change id). */
-  onWrite(replica: Replica, { dot, collection, key, target }: Change, request: MeshRequest): void {
+  onWrite(replica: CausalReplica, { dot, collection, key, target }: Change, request: MeshRequest): void {
     const keyHistory = this.keyHistoryOf(collection, key);
     if (keyHistory === undefined) return;
     const { writes } = keyHistory;
@@ -95,7 +95,7 @@ export class MeshModel {
    * Compares a replica's values with those that its applied changes should give. Returns a description of the first
    * difference, if any.
    */
-  difference(replica: Replica): string | undefined {
+  difference(replica: CausalReplica): string | undefined {
     const history = this.historyOf(replica);
     for (const keyHistory of this.keys.values()) {
       const { collection, key } = keyHistory;

@@ -181,7 +181,7 @@ test("a request succeeds although another instance lacks its namespace, whatever
   }
 });
 
-test("a request reaches a namespace that another instance has opened, without any news of that", async (t) => {
+test("a request reaches a namespace that another instance has opened, although it has not announced that", async (t) => {
   const { near, far } = await twoServers(t);
   dropMessages(t, ({ type }) => type === "written" || type === "changes");
   for (const server of [near, far]) server.of(/^\/team-/);
@@ -400,7 +400,7 @@ test("a long message of which a part is lacking is dropped, and is not mixed wit
   assert.deepEqual(decoded, [undefined, undefined, undefined, ["c".repeat(300_000)]]);
 });
 
-test("numbers that JSON lacks reach the parser of another instance", () => {
+test("numbers that JSON cannot represent reach the parser of another instance", () => {
   const values = { numbers: [Number.NaN, Infinity, -Infinity, 1] };
   assert.deepEqual(new Wire().decode(new Wire().encode(values, true)[0]!)?.message, values);
 });

@@ -11,7 +11,7 @@ import { packageFault } from "@quorate/service/optional-packages";
 import { type Namespace, Server, type ServerOptions, type Socket } from "socket.io";
 
 import { Mesh } from "../mesh.ts";
-import { Arrivals } from "./arrivals.ts";
+import { JoinTimes } from "./join-times.ts";
 import { Channel, type Receiver, type Reply } from "./channel.ts";
 
 export interface MeshAdapterOptions {
@@ -100,7 +100,7 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   readonly channel: Channel<Message>;
   private readonly namespace: Namespace;
   private readonly timeoutMs: number;
-  private readonly arrivals = new Arrivals();
+  private readonly joinTimes = new JoinTimes();
   /**
    * While a late call runs, the time at which it was made. A late `socketsJoin` counts from then, so that the sockets get
    * the events that followed it.
@@ -112,8 +112,8 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     this.namespace = namespace;
     this.timeoutMs = timeoutMs;
     this.channel = channel;
-    this.on("join-room", (room: Room, id: string) => this.arrivals.onJoin(id, room, this.lateCallMs ?? Date.now()));
-    this.on("leave-room", (room: Room, id: string) => this.arrivals.onLeave(id, room));
+    this.on("join-room", (room: Room, id: string) => this.joinTimes.onJoin(id, room, this.lateCallMs ?? Date.now()));
+    this.on("leave-room", (room: Room, id: string) => this.joinTimes.onLeave(id, room));
   }
 
   override close(): void {
@@ -233,7 +233,7 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     const { sockets } = this.namespace;
     if (rooms.length === 0) return [...sockets.keys()].filter((id) => sockets.get(id)!.handshake.issued > wallMs);
     const ids = rooms.flatMap((room) => [...(this.rooms.get(room) ?? [])]);
-    return ids.filter((id) => !this.arrivals.wasIn(id, rooms, wallMs));
+    return ids.filter((id) => !this.joinTimes.wasIn(id, rooms, wallMs));
   }
 
   private execute(message: Message, reply: Reply): Promise<void> | void {

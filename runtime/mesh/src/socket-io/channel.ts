@@ -47,8 +47,8 @@ type Response =
 
 interface Request extends Answers {
   /**
-   * The servers whose answers count. These were listed at the time of the request, and have not been excused. Socket.IO
-   * expects exactly one count or excuse from each.
+   * The servers whose answers count. These were listed at the time of the request, and are not absent. Socket.IO
+   * expects exactly one count or `onAbsent` call for each.
    */
   readonly asked: Set<string>;
   readonly waiting: Set<string>;
@@ -186,7 +186,7 @@ export class Channel<Message> {
     const [{ from }, response] = [decoded, decoded.message as Response];
     const request = this.requests.get(response.number);
     if (request?.asked.has(from) !== true) return;
-    if (response.type === "absent") this.excuse(response.number, from);
+    if (response.type === "absent") this.markAbsent(response.number, from);
     else if (request.onAnswer(response.answer)) this.release(response.number, from);
   }
 
@@ -198,11 +198,11 @@ export class Channel<Message> {
   }
 
   private onGone(id: string): void {
-    for (const number of this.requests.keys()) this.excuse(number, id);
+    for (const number of this.requests.keys()) this.markAbsent(number, id);
   }
 
   /** Stops waiting for a server that will not answer. */
-  private excuse(number: number, id: string): void {
+  private markAbsent(number: number, id: string): void {
     const request = this.requests.get(number);
     if (request?.waiting.has(id) !== true) return;
     request.asked.delete(id);

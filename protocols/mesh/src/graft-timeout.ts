@@ -16,7 +16,7 @@ const DECAY = 50;
 const INTERVALS_MAX = 8;
 const OVERDUE_MAX = 4096;
 
-export class Patience {
+export class GraftTimeout {
   /** For each overdue message, when it became overdue or was last requested. */
   private readonly overdue: Map<string, number> = new Map();
   private readonly limitMs: number;

@@ -1,5 +1,6 @@
 /**
- * One replica of the mesh's data: a dot store, a version vector, and a generation, which says which actors are pruned.
+ * One replica of the mesh's data, which applies changes in causal order. It has a dot store, a version vector,
+ * and a generation, which says which actors are pruned.
  * Replicas with the same generation and version have the same store (mesh-I1).
  *
  * A change names only its own dot and the dots that it removes, so its size does not depend on the number of members.
@@ -41,7 +42,7 @@ export interface Snapshot extends StateHeader {
  */
 const EARLY_BUFFERS = 16;
 
-export class Replica {
+export class CausalReplica {
   readonly store: Store = new Store();
   generation: Generation = FIRST;
   /** A hash of the version. */

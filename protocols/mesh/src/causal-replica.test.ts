@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { collectionOf } from "./change.ts";
-import { Replica } from "./replica.ts";
+import { CausalReplica } from "./causal-replica.ts";
 import { ROW } from "./table.ts";
 
 const HITS = collectionOf("counter", "hits");
 const USERS = collectionOf("set", "users");
 
-function sendChanges(from: Replica, to: Replica): void {
+function sendChanges(from: CausalReplica, to: CausalReplica): void {
   from.takeUnsent();
   to.takeUnsent();
   to.receive(from.since(to.version).changes);
 }
 
-function sendState(from: Replica, to: Replica): void {
+function sendState(from: CausalReplica, to: CausalReplica): void {
   from.takeUnsent();
   to.takeUnsent();
   const snapshot = from.snapshot();
@@ -24,7 +24,7 @@ function sendState(from: Replica, to: Replica): void {
 
 for (const send of [sendChanges, sendState]) {
   test(`a delete wins over concurrent increments, and later ones count from 0 (${send.name})`, () => {
-    const [a, b] = [new Replica(10_000), new Replica(10_000)];
+    const [a, b] = [new CausalReplica(10_000), new CausalReplica(10_000)];
     a.increment("1-a", { collection: HITS, amount: 100 });
     send(a, b);
     a.increment("1-a", { collection: HITS, amount: 10 });
@@ -39,7 +39,7 @@ for (const send of [sendChanges, sendState]) {
   });
 
   test(`each actor's presence keys follow its own writes and others' deletes (${send.name})`, () => {
-    const [a, b, collection] = [new Replica(10_000), new Replica(10_000), collectionOf("presence", "room")];
+    const [a, b, collection] = [new CausalReplica(10_000), new CausalReplica(10_000), collectionOf("presence", "room")];
     const tracked = () =>
       ["1-a", "1-b"].map((actor) => [...b.store.trackedBy(actor).values()].map((keys) => Array.from(keys)));
     for (const key of ["ada", "bob"]) a.write("1-a", { collection, key, value: "1" });
@@ -58,7 +58,7 @@ for (const send of [sendChanges, sendState]) {
 }
 
 test("writes that happen while a state arrives in pieces survive the join", () => {
-  const [a, b] = [new Replica(10_000), new Replica(10_000)];
+  const [a, b] = [new CausalReplica(10_000), new CausalReplica(10_000)];
   a.increment("1-a", { collection: HITS, amount: 100 });
   for (const key of ["early", "late", "kept"]) a.write("1-a", { collection: USERS, key, value: "" });
   const changes = a.takeUnsent();

@@ -5,7 +5,7 @@
  * sockets that have arrived since it was made, or a client would read what was said in a room before it was let in.
  */
 
-export class Arrivals {
+export class JoinTimes {
   /** For each socket's id, the time of day at which it joined each room. */
   private readonly sockets = new Map<string, Map<string, number>>();
 
