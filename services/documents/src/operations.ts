@@ -7,7 +7,7 @@ import type { Administration, Answer } from "./gateway/administration.ts";
 import type { Inquiries } from "./gateway/inquiries.ts";
 import { CONTEXT_UNITS } from "./hooks/context.ts";
 
-const MOST_LISTED = 1000;
+const MAX_LISTED = 1000;
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const name = v.string();
@@ -24,7 +24,7 @@ export function documentOperations(documents: Administration, inquiries: Inquiri
   const withContext = (body: { readonly context?: unknown }) => documents.guardedBy(() => true, body.context);
   return [
     operation("/documents/list", v.strictObject({ after: v.optional(name, "") }), async ({ after }) => {
-      return outcomeOf(await documents.list(after, MOST_LISTED), (all) => ({ documents: all }));
+      return outcomeOf(await documents.list(after, MAX_LISTED), (all) => ({ documents: all }));
     }),
     operation("/documents/versions", v.strictObject({ name }), async (body) => {
       const answer = await documents.versions(body.name);

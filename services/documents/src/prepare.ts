@@ -16,7 +16,7 @@ import { checkDirectory } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
 import { ClusterLog } from "./log/cluster-log.ts";
 import { documentOperations } from "./operations.ts";
-import { type Peers, presenceCodec, PresenceLink, type PresenceVocabulary } from "./rooms/presence-link.ts";
+import { type Peers, peerMessageCodec, PeerLink, type PeerVocabulary } from "./rooms/peer-link.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import type { DocumentResult } from "./state/commands.ts";
 import { DocumentStore } from "./state/document-store.ts";
@@ -103,11 +103,11 @@ export function clusterServer(
     },
     onOutput: () => {},
   };
-  const link = node.host<PresenceVocabulary>({
+  const link = node.host<PeerVocabulary>({
     group: group.id + 1,
     name: "presence in documents",
-    process: new PresenceLink(),
-    messages: presenceCodec,
+    process: new PeerLink(),
+    messages: peerMessageCodec,
     records: NO_RECORDS,
     onOutput: (output) => peers.onOutput(output),
     onNote: () => {},

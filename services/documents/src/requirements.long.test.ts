@@ -154,7 +154,7 @@ test("a client with an awareness state that is too long can edit", limits, async
   assert.ok(!isClosed);
 });
 
-test("a client without a token cannot name documents without end", limits, async (t) => {
+test("a client without a token is disconnected if it addresses too many documents", limits, async (t) => {
   const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: Buffer.alloc(32, 7) })) });
   const socket = await connect(t, url);
   const closed = new Promise((resolve) => socket.once("close", resolve));

@@ -91,7 +91,7 @@ test("a document can be put back to a backup, and invalid content is refused", a
   await assert.rejects(documents.replace("page", undefined as never), TypeError);
 });
 
-test("a cluster drops the documents that are closed on all nodes and delivered, and no others", async (t) => {
+test("a cluster unloads the documents that are closed on all nodes and delivered, and no others", async (t) => {
   const table = new Table();
   const change: DocumentsOptions["change"] = (given) => {
     if (given.document === "undelivered") throw new Error("the database is down");

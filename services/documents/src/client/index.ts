@@ -1,4 +1,4 @@
-export { type StatesChange, type StatesListener, type EditorStates } from "./others.ts";
+export { type StatesChange, type StatesListener, type EditorStates } from "./editor-states.ts";
 export { type Socket, type SocketClass } from "./node-link.ts";
 export { type DocumentReplica, yjsReplica } from "./replica.ts";
 export { type DocumentStatus, SharedDocument, type SharedDocumentOptions } from "./shared-document.ts";

@@ -19,7 +19,7 @@ export interface Socket {
 
 export type SocketClass = new (url: string) => Socket;
 
-export interface Links {
+export interface NodeLinkOptions {
   readonly endpoints: readonly string[];
   /** The query string to append to the URL, including its `?`, or "" for none. */
   readonly query: string;
@@ -33,7 +33,7 @@ export interface Links {
 const OPEN = 1;
 const CLOSED = 3;
 const PAUSE_MS = 100;
-const MOST_RETRY_MS = 3000;
+const MAX_RETRY_MS = 3000;
 /**
  * A connection that is silent for this long is considered dead. A healthy server sends something at least every 25 s.
  */
@@ -44,7 +44,7 @@ const CONNECT_MS = 5000;
 const CLOSE_MS = 1000;
 
 export class NodeLink {
-  private readonly links: Links;
+  private readonly links: NodeLinkOptions;
   private readonly given: SocketClass | undefined;
   private socket: Socket | undefined;
   private readonly failover: Failover;
@@ -54,10 +54,10 @@ export class NodeLink {
   private onEnd = (): void => {};
   private watching: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(links: Links, given?: SocketClass) {
+  constructor(links: NodeLinkOptions, given?: SocketClass) {
     this.links = links;
     this.given = given;
-    this.failover = new Failover(links.endpoints, { isRandom: true, mostPauseMs: MOST_RETRY_MS });
+    this.failover = new Failover(links.endpoints, { isRandom: true, mostPauseMs: MAX_RETRY_MS });
   }
 
   get isOpen(): boolean {
@@ -126,7 +126,7 @@ export class NodeLink {
       if (!isCurrent()) return;
       // Count the node as working only if it still sends messages a while after we connected. An early message proves
       // nothing, because a node whose storage is full also answers before it closes the connection.
-      if (Date.now() - openedMs > MOST_RETRY_MS) hasServed = true;
+      if (Date.now() - openedMs > MAX_RETRY_MS) hasServed = true;
       this.watch(SILENT_MS);
       // The server sends binary messages only.
       onMessage(new Uint8Array(data as ArrayBuffer));

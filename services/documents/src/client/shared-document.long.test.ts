@@ -134,7 +134,7 @@ test("a storage that fails is reported, and the cluster has the edits", limits, 
   await until(() => notes.isStored && notes.problem === "the storage has failed: the disk is full");
 });
 
-test("a client takes the address that providers get, and explains a bare Y.Doc", async (t) => {
+test("a client accepts the same URL as a Yjs provider, and its error explains an unwrapped Y.Doc", async (t) => {
   const { url, documents } = await startDocuments(t);
   const doc = new Y.Doc();
   assert.throws(() => share(t, { endpoints: [url], doc: doc as never }), /yjsReplica/);

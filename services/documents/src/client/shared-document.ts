@@ -29,9 +29,9 @@ import {
   statelessMessage,
   SYNC,
 } from "../wire/messages.ts";
-import { Exchange } from "./exchange.ts";
-import { type Links, NodeLink, type SocketClass } from "./node-link.ts";
-import { EditorStates } from "./others.ts";
+import { SyncProtocol } from "./sync-protocol.ts";
+import { type NodeLinkOptions, NodeLink, type SocketClass } from "./node-link.ts";
+import { EditorStates } from "./editor-states.ts";
 import type { DocumentReplica } from "./replica.ts";
 import { checkAccess } from "./service-url.ts";
 import type { DocumentStorage, StoredCopy } from "./storage.ts";
@@ -91,7 +91,7 @@ export class SharedDocument {
   private readonly logger: Log;
   private readonly prefix: Uint8Array;
   private readonly link: NodeLink;
-  private readonly exchange: Exchange;
+  private readonly sync: SyncProtocol;
   private readonly stops: (() => void)[] = [];
   private copy: StoredCopy | undefined;
   /** Edits that were made before the storage was open. */
@@ -133,20 +133,20 @@ export class SharedDocument {
     this.options = options;
     this.logger = logger;
     this.prefix = addressOf(name);
-    this.exchange = new Exchange(doc, (message) => this.send(message));
+    this.sync = new SyncProtocol(doc, (message) => this.send(message));
     this.awareness = new EditorStates(doc.client, logger);
     this.awareness.on("update", ({ added, updated, removed }, origin) => {
-      if (origin !== this) this.showStates([...added, ...updated, ...removed]);
+      if (origin !== this) this.sendStates([...added, ...updated, ...removed]);
     });
     const before = doc.encode();
     if (!isEmptyUpdate(before)) {
       this.early = [before];
       this.isEdited = true;
-      this.exchange.deferEdit();
+      this.sync.deferEdit();
     }
     this.reported = this.summary;
     this.stops.push(doc.onUpdate((update, origin) => this.onEdit(update, origin)));
-    const links: Links = {
+    const links: NodeLinkOptions = {
       endpoints,
       query: schema === 0 ? "" : `?schema=${schema}`,
       onOpen: () => void this.begin(),
@@ -174,7 +174,7 @@ export class SharedDocument {
 
   /** Whether all local edits are on the disks of a majority of the nodes. */
   get isStored(): boolean {
-    return this.exchange.isAnswered && this.refusal === "";
+    return this.sync.isAnswered && this.refusal === "";
   }
 
   /**
@@ -186,7 +186,7 @@ export class SharedDocument {
   }
 
   private get isSettled(): boolean {
-    return !this.isEdited || this.exchange.isAnswered || this.refusal !== "";
+    return !this.isEdited || this.sync.isAnswered || this.refusal !== "";
   }
 
   private get summary(): string {
@@ -309,7 +309,7 @@ export class SharedDocument {
     this.isEdited = true;
     this.early?.push(update);
     if (this.current !== "loading" && this.current !== "open") return this.deferEdit();
-    this.exchange.sendEdit(update);
+    this.sync.sendEdit(update);
     this.report();
   }
 
@@ -328,8 +328,8 @@ export class SharedDocument {
     if (ended !== this.ended) return;
     // Clear the old refusal. If its cause persists, the cluster will reject the next edit again.
     this.refusal = "";
-    this.exchange.begin(own);
-    this.showStates([doc.client]);
+    this.sync.begin(own);
+    this.sendStates([doc.client]);
     this.change("loading");
   }
 
@@ -352,7 +352,7 @@ export class SharedDocument {
     const type = uint.read(reader);
     if (type === MESSAGE.sync) this.onSync(uint.read(reader), bytes.read(reader));
     else if (type === MESSAGE.awareness) this.awareness.receive(bytes.read(reader), this);
-    else if (type === MESSAGE.queryAwareness) this.showStates([this.awareness.clientID]);
+    else if (type === MESSAGE.queryAwareness) this.sendStates([this.awareness.clientID]);
     else if (type === MESSAGE.syncStatus) this.onStored(uint.read(reader) === 1);
     else if (type === MESSAGE.stateless) this.onStateless(text.read(reader));
     else if (type === MESSAGE.auth) this.onAuth(uint.read(reader), text.read(reader));
@@ -360,12 +360,12 @@ export class SharedDocument {
 
   private onSync(type: number, payload: Uint8Array): void {
     try {
-      this.exchange.onSync(type, payload, this);
+      this.sync.onSync(type, payload, this);
     } catch (err) {
       if (type === SYNC.step1) throw err;
       // `apply` throws both for a bad update and when one of the application's observers throws. A second try tells them
       // apart: a bad update fails again, while one that was merged changes nothing, and so calls no observer.
-      this.exchange.onSync(type, payload, this);
+      this.sync.onSync(type, payload, this);
       this.logger.error({ err }, "an observer of the document has thrown an error");
     }
     if (type === SYNC.step2 && this.current === "loading") this.change("open");
@@ -389,7 +389,7 @@ export class SharedDocument {
 
   private onStored(isStored: boolean): void {
     if (!isStored) this.refusal = "the cluster does not accept edits from this client";
-    this.exchange.onAnswer();
+    this.sync.onAnswer();
     this.report();
   }
 
@@ -399,7 +399,7 @@ export class SharedDocument {
     if (this.current === "loading" || this.current === "open") this.change("offline");
   }
 
-  private showStates(clients: readonly number[]): void {
+  private sendStates(clients: readonly number[]): void {
     if (this.link.isOpen) this.send(awarenessMessage(this.awareness.encode(clients)));
   }
 
@@ -414,7 +414,7 @@ export class SharedDocument {
   }
 
   private deferEdit(): void {
-    this.exchange.deferEdit();
+    this.sync.deferEdit();
     this.report();
   }
 

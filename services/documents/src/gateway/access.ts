@@ -58,8 +58,8 @@ const grantSchema = v.object({ user: userSchema, access: v.picklist(["read", "wr
  * The lowest valid `untilMs`, a date in 1973. A smaller value is rejected, because it is probably a duration or a time
  * in seconds.
  */
-const LEAST_UNTIL_MS = 1e11;
-const untilSchema = v.optional(v.pipe(v.number(), v.minValue(LEAST_UNTIL_MS)));
+const MIN_UNTIL_MS = 1e11;
+const untilSchema = v.optional(v.pipe(v.number(), v.minValue(MIN_UNTIL_MS)));
 
 /** Everyone may read and write everything. */
 export const openAccess: Access = () => {

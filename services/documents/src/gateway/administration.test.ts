@@ -141,7 +141,7 @@ test("an edit that is stored just before a restore stays, and is in the version 
   assert.equal(kept.root("text", SharedText).toString(), "new bad text");
 });
 
-test("a restore that other restores precede three times is refused, and changes nothing", async (t) => {
+test("a restore that conflicts with other restores three times is refused, and changes nothing", async (t) => {
   const { restore, store, stored } = await withVersion(t);
   const answers = await Promise.all([restore(), restore(), restore(), restore()]);
   assert.deepEqual(
@@ -166,7 +166,7 @@ test("removing a version of an unloaded document does nothing", async (t) => {
   const edited = store.changes.pending.get("a");
   const receipts = edited === undefined ? [] : [{ name: "a", version: edited.version }];
   await group.execute(encode(commandCodec, { type: "delivered", receipts }));
-  await group.execute(encode(commandCodec, { type: "drop", name: "a" }));
+  await group.execute(encode(commandCodec, { type: "unload", name: "a" }));
   assert.equal(store.isLoaded("a"), false);
   assert.equal((await server.administration.removeVersion("a", 1)).type, "done");
 });

@@ -9,12 +9,12 @@ import type { ChangeFeed } from "../hooks/change-feed.ts";
 import { contextText } from "../hooks/context.ts";
 import { copyOf } from "../hooks/readable.ts";
 import { authorsOf } from "../state/authors.ts";
-import type { Awaitable, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
+import type { AwaitedCommand, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { replacing, restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
-import type { Hindrance, Loading } from "../storage/loading.ts";
+import type { LoadFailure, Loading } from "../storage/loading.ts";
 import { rowOf } from "../storage/rows.ts";
 import { isRefused, type DocumentLog } from "../log/log.ts";
 
@@ -123,10 +123,10 @@ export class Administration {
   /** Keeps the current state as a version. */
   async keep(name: string, label: string): Promise<Answer<undefined>> {
     const { loading, context } = this.options;
-    const hindrance = await new Promise<Hindrance | undefined>((resolve) =>
+    const failure = await new Promise<LoadFailure | undefined>((resolve) =>
       loading.prepareLatest(name, context, resolve),
     );
-    return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
+    return failure === undefined ? this.execute({ type: "keep", name, label }) : answerOfFailure(failure);
   }
 
   /** Removes a version. It is no error if the document lacks it, so that the call can be repeated. */
@@ -166,8 +166,8 @@ export class Administration {
 
   /** Works like {@link delete}, but passes the answer to a callback. */
   beginDelete(name: string, reply: Reply, mayBeMissing: boolean = false): void {
-    this.options.loading.prepareLatest(name, this.options.context, (hindrance) => {
-      if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
+    this.options.loading.prepareLatest(name, this.options.context, (failure) => {
+      if (failure !== undefined && failure.type !== "damaged") return reply(answerOfFailure(failure));
       // A deletion may be repeated, to wait for the `change` hook again or to renew its context.
       const isKnown = this.documents.documents.get(name)?.exists === true || this.documents.isDeleted(name);
       if (!isKnown && !mayBeMissing) return reply({ type: "refused", reason: `there is no document ${name}` });
@@ -220,12 +220,12 @@ export class Administration {
 
   private replaceBy(name: string, wanted: Doc, reply: Reply): void {
     const { documents, loading } = this.options;
-    loading.prepareLatest(name, this.options.context, (hindrance) => {
-      if (hindrance !== undefined) return reply(hindered(hindrance));
+    loading.prepareLatest(name, this.options.context, (failure) => {
+      if (failure !== undefined) return reply(answerOfFailure(failure));
       let update: Uint8Array;
       try {
         update = replacing(documents.read(name), wanted, this.options.randomId());
-        const reason = documents.lackOfRoom(name, update, this.options.clock.now());
+        const reason = documents.sizeFault(name, update, this.options.clock.now());
         if (reason !== "") return reply({ type: "refused", reason });
       } catch (error) {
         if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
@@ -264,7 +264,7 @@ export class Administration {
   }
 
   /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */
-  private withContext(command: Awaitable): DocumentCommand {
+  private withContext(command: AwaitedCommand): DocumentCommand {
     return this.options.feed.hasHook ? { type: "awaited", command, context: this.options.context } : command;
   }
 
@@ -306,7 +306,7 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
   }));
 }
 
-function hindered({ type, reason, cause }: Hindrance): Answer<undefined> {
+function answerOfFailure({ type, reason, cause }: LoadFailure): Answer<undefined> {
   if (type === "unavailable") return { type };
   return { type: "refused", reason: cause === undefined ? reason : `${reason}: ${cause}` };
 }

@@ -9,7 +9,7 @@ import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
 import type { Credentials, Granted } from "./access.ts";
-import type { Admission, Admitted } from "./admission.ts";
+import type { DocumentOpener, OpenResult } from "./document-opener.ts";
 import { Inbox } from "./inbox.ts";
 import { retryMs } from "../hooks/hook-calls.ts";
 import type { Editing } from "../rooms/editing.ts";
@@ -28,7 +28,7 @@ import {
   SYNC,
   syncMessage,
 } from "../wire/messages.ts";
-import { Pace } from "../wire/pace.ts";
+import { RateLimiter } from "../wire/rate-limiter.ts";
 
 /** What a client sends in its HTTP upgrade request. */
 export interface Handshake extends Omit<Credentials, "token"> {
@@ -42,8 +42,8 @@ export interface ConnectionOptions extends Handshake {
   readonly socket: Channel;
   readonly rooms: Rooms;
   readonly editing: Editing;
-  readonly admission: Admission;
-  /** How many messages per second a client may send. See {@link Pace}. */
+  readonly opener: DocumentOpener;
+  /** How many messages per second a client may send. See {@link RateLimiter}. */
   readonly rate: number;
   readonly clock: Clock;
   readonly onStateless: (session: Session, payload: string) => void;
@@ -108,7 +108,7 @@ export class Connection {
    * the retry's timer.
    */
   private readonly retries = new Map<string, () => void>();
-  private readonly pace: Pace;
+  private readonly limiter: RateLimiter;
   /**
    * Cancels the timer that resumes reading. It is set while the socket is paused because the client exceeded its rate.
    */
@@ -117,7 +117,7 @@ export class Connection {
   constructor(options: ConnectionOptions) {
     const { socket, only } = options;
     this.options = options;
-    this.pace = new Pace(options.rate);
+    this.limiter = new RateLimiter(options.rate);
     this.inbox = new Inbox(socket, only ? 1 : OPENINGS, (data) => this.handle(data));
   }
 
@@ -167,7 +167,7 @@ export class Connection {
   /** Counts a message towards the rate limit, and pauses reading from the socket if the client has exceeded it. */
   private limit(bytes: number): void {
     const { socket, clock } = this.options;
-    const pauseMs = this.pace.count(bytes, clock.now(), this.sessions.size);
+    const pauseMs = this.limiter.count(bytes, clock.now(), this.sessions.size);
     if (pauseMs === 0 || this.cancelPause !== undefined) return;
     socket.hold();
     this.cancelPause = clock.after(pauseMs, () => {
@@ -253,29 +253,29 @@ export class Connection {
    * @param mayReconnect - Whether a refusal makes the client connect again, instead of being final.
    */
   private open(name: string, address: string, token: string, mayReconnect = false): void {
-    const { socket, admission, headers, parameters, clock } = this.options;
+    const { socket, opener, headers, parameters, clock } = this.options;
     let failures = 0;
-    const attempt = (): void => admission.admit(name, { token, headers, parameters }, onAdmitted);
-    const onAdmitted = (admitted: Admitted): void => {
+    const attempt = (): void => opener.open(name, { token, headers, parameters }, onResult);
+    const onResult = (result: OpenResult): void => {
       // If the socket is closing, do not open the document. Still release its buffered messages, because reading from
       // the socket must go on.
       if (!socket.isOpen) return this.inbox.resume(address);
-      if (admitted.type === "failed") {
-        const giveUp = (): void => onAdmitted({ ...admitted, type: "unavailable" });
+      if (result.type === "failed") {
+        const giveUp = (): void => onResult({ ...result, type: "unavailable" });
         const cancel = this.mayRetry(address, ++failures)
           ? clock.after(retryMs(failures), attempt)
           : clock.after(FAILED_MS, giveUp);
         return void this.retries.set(address, cancel);
       }
-      if (admitted.type === "granted" && this.sessions.get(address)?.isUnsettled)
+      if (result.type === "granted" && this.sessions.get(address)?.isUnsettled)
         return void this.retries.set(address, clock.after(SETTLE_MS, attempt));
       this.retries.delete(address);
       this.justAdmitted = address;
       try {
-        if (admitted.type === "granted") this.begin(name, address, admitted, token);
-        else if (admitted.type === "denied" && !mayReconnect) this.refuse(address, admitted.reason, CLOSE.unauthorized);
-        else if (admitted.type === "damaged") this.refuse(address, admitted.reason, CLOSE.damaged);
-        else socket.close(CLOSE.tryLater, admitted.reason);
+        if (result.type === "granted") this.begin(name, address, result, token);
+        else if (result.type === "denied" && !mayReconnect) this.refuse(address, result.reason, CLOSE.unauthorized);
+        else if (result.type === "damaged") this.refuse(address, result.reason, CLOSE.damaged);
+        else socket.close(CLOSE.tryLater, result.reason);
       } catch (error) {
         this.fail(error);
       }
@@ -322,7 +322,7 @@ export class Connection {
       permission,
       schema,
       clock,
-      onShown: (clients, isFirst) => rooms.tell(room, clients, isFirst),
+      onAwarenessChanged: (clients, isFirst) => rooms.tell(room, clients, isFirst),
       onStateless: (payload) => this.options.onStateless(session, payload),
       onRecheck: () => {
         if (this.justAdmitted !== address) this.recheck(session, "expired");

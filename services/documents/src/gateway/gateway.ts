@@ -12,11 +12,11 @@ import { Editing, type EditOutcome } from "../rooms/editing.ts";
 import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
 import { Stateless, type StatelessOptions } from "../rooms/stateless.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { Dropping, type DroppingOptions } from "../storage/dropping.ts";
+import { Unloading, type UnloadingOptions } from "../storage/unloading.ts";
 import { Loading, type LoadingOptions } from "../storage/loading.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { Administration } from "./administration.ts";
-import { Admission, type AdmissionOptions } from "./admission.ts";
+import { DocumentOpener, type DocumentOpenerOptions } from "./document-opener.ts";
 import { Connection, type ConnectionOptions, type Handshake } from "./connection.ts";
 import type { DocumentStats } from "./metrics.ts";
 
@@ -24,10 +24,10 @@ export interface GatewayOptions
   extends
     Omit<RoomsOptions, "documents">,
     HookCallsOptions,
-    AdmissionOptions,
+    DocumentOpenerOptions,
     ChangeFeedOptions,
     LoadingOptions,
-    DroppingOptions,
+    UnloadingOptions,
     StatelessOptions,
     Pick<ConnectionOptions, "rate"> {
   readonly log: DocumentLog;
@@ -51,14 +51,14 @@ export class DocumentGateway {
   readonly administration: Administration;
   readonly rooms: Rooms;
   readonly editing: Editing;
-  readonly admission: Admission;
+  readonly opener: DocumentOpener;
   readonly feed: ChangeFeed;
   readonly stateless: Stateless;
   readonly log: DocumentLog;
   private readonly options: GatewayOptions;
   private readonly connections = new Map<Channel, Connection>();
   private readonly hooks: HookCalls;
-  private readonly dropping: Dropping;
+  private readonly unloading: Unloading;
   private readonly stops: readonly (() => void)[];
   private nodes = 1;
   /** Number of successive ticks without a leader. */
@@ -73,17 +73,17 @@ export class DocumentGateway {
     this.rooms = new Rooms({
       ...options,
       nodes: () => this.nodes,
-      onOpenElsewhere: (names) => names.forEach((name) => this.dropping.onUse(name)),
+      onOpenElsewhere: (names) => names.forEach((name) => this.unloading.onUse(name)),
     });
-    this.dropping = new Dropping(options, log, this.rooms);
+    this.unloading = new Unloading(options, log, this.rooms);
     this.hooks = new HookCalls(options);
     const loading = new Loading(
-      { ...options, onUse: (name) => this.dropping.onUse(name) },
+      { ...options, onUse: (name) => this.unloading.onUse(name) },
       this.hooks,
       log,
       this.editing,
     );
-    this.admission = new Admission(options, this.hooks, log, loading);
+    this.opener = new DocumentOpener(options, this.hooks, log, loading);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(options, this.hooks, log);
     this.administration = new Administration({ ...options, loading, feed: this.feed });
@@ -93,11 +93,11 @@ export class DocumentGateway {
       this.rooms.onUpdate(name, update);
       this.feed.onChange(name);
     };
-    documents.onUnload = (name) => this.rooms.sendAway(name);
+    documents.onUnload = (name) => this.rooms.disconnect(name);
     documents.onRevoked = () => this.checkRevoked();
     documents.onInstall = () => {
       for (const name of this.rooms.names()) {
-        if (documents.documents.get(name)?.isUnloaded === true) this.rooms.sendAway(name);
+        if (documents.documents.get(name)?.isUnloaded === true) this.rooms.disconnect(name);
       }
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
     };
@@ -105,12 +105,12 @@ export class DocumentGateway {
       isOpen: (name) => this.rooms.isOpen(name),
       onLead: (isLeader) => {
         this.feed.lead(isLeader);
-        this.dropping.lead(isLeader);
+        this.unloading.lead(isLeader);
       },
       onFetched: (name) => this.feed.onChange(name),
-      onFault: (reason) => this.sendAway(reason),
+      onFault: (reason) => this.disconnect(reason),
     });
-    this.stops = [this.dropping.close, clock.every(TICK_MS, () => this.tick())];
+    this.stops = [this.unloading.close, clock.every(TICK_MS, () => this.tick())];
   }
 
   /** Returns the statistics for the node's status and metrics. */
@@ -127,14 +127,14 @@ export class DocumentGateway {
    * connection.
    */
   accept(socket: Channel, handshake: Handshake): Connection {
-    const { rooms, editing, admission, options } = this;
+    const { rooms, editing, opener, options } = this;
     const connection = new Connection({
       ...options,
       ...handshake,
       socket,
       rooms,
       editing,
-      admission,
+      opener,
       onStateless: (session, payload) => this.stateless.receive(session, payload),
     });
     this.connections.set(socket, connection);
@@ -178,7 +178,7 @@ export class DocumentGateway {
    */
   private checkLeader(): void {
     this.leaderless = this.options.log.isCutOff ? this.leaderless + 1 : 0;
-    if (this.leaderless >= LEADERLESS_TICKS) this.sendAway(this.log.unreachable);
+    if (this.leaderless >= LEADERLESS_TICKS) this.disconnect(this.log.unreachable);
   }
 
   private checkRevoked(): void {
@@ -186,7 +186,7 @@ export class DocumentGateway {
     for (const connection of this.connections.values()) connection.checkRevoked(revocations);
   }
 
-  private sendAway(reason: string): void {
+  private disconnect(reason: string): void {
     for (const socket of this.connections.keys()) socket.close(CLOSE.tryLater, reason);
   }
 

@@ -7,7 +7,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
 import type { UndeliveredChange } from "../hooks/change-feed.ts";
-import type { Inquiry, PresenceMessage, PresenceVocabulary } from "../rooms/presence-link.ts";
+import type { Inquiry, PeerMessage, PeerVocabulary } from "../rooms/peer-link.ts";
 import type { Answer } from "./administration.ts";
 import type { DocumentGateway } from "./gateway.ts";
 
@@ -22,7 +22,7 @@ export interface DocumentUser {
 }
 
 /** What one node knows about each topic. */
-interface Knowledge {
+interface AnswersByTopic {
   readonly users: DocumentUser;
   readonly failures: UndeliveredChange;
 }
@@ -31,7 +31,7 @@ export interface InquiriesOptions {
   readonly gateway: DocumentGateway;
   readonly clock: Clock;
   readonly peers: () => readonly NodeId[];
-  readonly tell: (message: PresenceMessage, to: readonly NodeId[]) => void;
+  readonly tell: (message: PeerMessage, to: readonly NodeId[]) => void;
   /** Returns a random integer below 2^32. */
   readonly randomId: () => number;
 }
@@ -39,7 +39,7 @@ export interface InquiriesOptions {
 /** A node that has not answered after this long is taken to be down, and so to have no clients. */
 const ANSWER_MS = 2000;
 /** Maximum number of documents that {@link Inquiries.undelivered} lists. */
-const MOST_LISTED = 1000;
+const MAX_LISTED = 1000;
 
 export class Inquiries {
   private readonly options: InquiriesOptions;
@@ -52,7 +52,8 @@ export class Inquiries {
 
   /** Lists the users who have a document open on any node, in the order of their names. */
   async users(name: string): Promise<Answer<readonly DocumentUser[]>> {
-    if (!(await this.catchUp())) return { type: "unavailable" };
+    // A node that is cut off from the log must not answer, because it would omit most of the other nodes.
+    if (!(await this.options.gateway.administration.catchUp())) return { type: "unavailable" };
     const users = byUser(await this.askAll("users", name));
     return { type: "done", value: users.toSorted((a, b) => (a.user < b.user ? -1 : 1)) };
   }
@@ -61,7 +62,7 @@ export class Inquiries {
   async undelivered(): Promise<Answer<readonly UndeliveredChange[]>> {
     const { gateway } = this.options;
     if (!gateway.feed.hasHook) return { type: "done", value: [] };
-    if (!(await this.catchUp())) return { type: "unavailable" };
+    if (!(await gateway.administration.catchUp())) return { type: "unavailable" };
     // Only the leader knows of failed calls, so its entries override this node's. If the leader does not answer, this
     // node's list is used alone.
     const ofLeader = await this.askAll("failures", "");
@@ -70,7 +71,7 @@ export class Inquiries {
   }
 
   /** Handles another node's inquiry or answer, or the news that a node is unreachable. */
-  onPeer(output: PresenceVocabulary["Output"]): void {
+  onPeer(output: PeerVocabulary["Output"]): void {
     if (output.type === "gone") {
       for (const take of this.waiting.values()) take(output.node, "[]");
       return;
@@ -88,15 +89,10 @@ export class Inquiries {
     for (const node of this.options.peers()) this.onPeer({ type: "gone", node });
   }
 
-  /** Resolves to false on a node that is cut off from the log, whose answer would omit most of the other nodes. */
-  private catchUp(): Promise<boolean> {
-    return new Promise((resolve) => this.options.gateway.log.catchUp(undefined, resolve));
-  }
-
-  private async askAll<Topic extends keyof Knowledge>(
+  private async askAll<Topic extends keyof AnswersByTopic>(
     topic: Topic,
     document: string,
-  ): Promise<readonly Knowledge[Topic][]> {
+  ): Promise<readonly AnswersByTopic[Topic][]> {
     const { clock, peers, tell, randomId } = this.options;
     const inquiry = { type: "inquiry", id: randomId(), topic, document } as const;
     const silent = new Set(peers());
@@ -116,10 +112,10 @@ export class Inquiries {
     }
     // The cast is safe, because every answer comes from `known` on a member of the cluster.
     const all = [this.known(inquiry), ...answers.map((json): unknown => JSON.parse(json))];
-    return all.flat() as Knowledge[Topic][];
+    return all.flat() as AnswersByTopic[Topic][];
   }
 
-  private known({ topic, document }: Inquiry): readonly Knowledge[keyof Knowledge][] {
+  private known({ topic, document }: Inquiry): readonly AnswersByTopic[keyof AnswersByTopic][] {
     const { rooms, feed } = this.options.gateway;
     if (topic === "failures") return feed.isLeading ? mostFailed(feed.undelivered()) : [];
     return byUser(
@@ -145,5 +141,5 @@ function byUser(entries: readonly DocumentUser[]): readonly DocumentUser[] {
 }
 
 function mostFailed<T extends { readonly failures: number }>(all: readonly T[]): readonly T[] {
-  return all.toSorted((a, b) => b.failures - a.failures).slice(0, MOST_LISTED);
+  return all.toSorted((a, b) => b.failures - a.failures).slice(0, MAX_LISTED);
 }

@@ -14,7 +14,7 @@ test("an invalid frame after a refusal ends only its connection", async (t) => {
   await once(socket, "close");
 });
 
-test("a shutdown ends the connection of a client that is asleep", async (t) => {
+test("a shutdown ends the connection of a client that does not respond", async (t) => {
   const { url, server } = await startDocuments(t);
   const socket = new WebSocket(`${url}/notes`);
   t.after(() => socket.terminate());

@@ -18,7 +18,7 @@ import { contextText } from "../hooks/context.ts";
 import { hookCall } from "../hooks/hook-calls.ts";
 import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
-import type { Peers } from "../rooms/presence-link.ts";
+import type { Peers } from "../rooms/peer-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
 import { CLOSE } from "../wire/channel.ts";
 import { roomOf } from "../wire/room-url.ts";

@@ -72,7 +72,7 @@ interface Waiter {
 }
 
 /** A document that keeps changing is delivered anyway after this many times `changeMs`. */
-const MOST_DELAY = 5;
+const MAX_DELAY_FACTOR = 5;
 /** Maximum length of the error message that is kept for a failing document. */
 const ERROR_UNITS = 300;
 /**
@@ -243,7 +243,7 @@ export class ChangeFeed {
   private delayOf({ name, firstMs, lastMs }: Delivery): number {
     const { documents, clock, changeMs } = this.options;
     if (firstMs === undefined || this.isFlushing || documents.changes.awaited(name) !== undefined) return 0;
-    return Math.max(0, Math.min(lastMs + changeMs, firstMs + MOST_DELAY * changeMs) - clock.now());
+    return Math.max(0, Math.min(lastMs + changeMs, firstMs + MAX_DELAY_FACTOR * changeMs) - clock.now());
   }
 
   private wait(delivery: Delivery, ms: number): void {

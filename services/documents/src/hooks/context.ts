@@ -14,7 +14,7 @@ const MATCH_UNITS = 8;
  * A context's values with fewer characters than this are not masked. They cannot be secrets, and masking them would
  * garble ordinary words.
  */
-const LEAST_UNITS = 4;
+const MIN_UNITS = 4;
 /** Only this much of an error's text is kept. */
 const ERROR_UNITS = 4000;
 
@@ -41,7 +41,7 @@ export function contextField(text: string | undefined): { readonly context?: unk
  */
 export function withoutContext(error: unknown, context: string | undefined): unknown {
   if (context === undefined) return error;
-  const secrets = valuesIn(JSON.parse(context)).filter(({ length }) => length >= LEAST_UNITS);
+  const secrets = valuesIn(JSON.parse(context)).filter(({ length }) => length >= MIN_UNITS);
   const safe = new Error(masked(messageOf(error), secrets));
   safe.stack = isError(error) ? masked(String(error.stack), secrets) : safe.message;
   return safe;

@@ -93,9 +93,9 @@ export function hookCall<Request, Answer>(
 }
 
 const FIRST_RETRY_MS = 250;
-const MOST_RETRY_MS = 10_000;
+const MAX_RETRY_MS = 10_000;
 
 /** Returns how long to wait before calling a hook again that has failed `failures` times. */
 export function retryMs(failures: number): number {
-  return Math.min(MOST_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
+  return Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
 }

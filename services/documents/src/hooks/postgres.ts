@@ -41,7 +41,7 @@ interface Database {
  * node calls it again later.
  */
 const ATTEMPTS = 10;
-/** For how many documents the hooks remember their last write. */
+/** The hooks remember their last write for this many documents. */
 const REMEMBERED = 10_000;
 
 /**

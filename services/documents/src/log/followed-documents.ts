@@ -33,7 +33,7 @@ interface Limits {
    */
   readonly tailBytes: number;
   /** Once the followed documents take this much, those that nobody has open are forgotten as soon as possible. */
-  readonly crowdedBytes: number;
+  readonly memoryLimitBytes: number;
 }
 
 interface Followed {
@@ -55,7 +55,7 @@ export interface DueSnapshot extends Snapshot {
   readonly end: (isSaved: boolean) => void;
 }
 
-const LIMITS: Limits = { unusedMs: 30_000, quietMs: 300_000, tailBytes: 64 << 10, crowdedBytes: 128 << 20 };
+const LIMITS: Limits = { unusedMs: 30_000, quietMs: 300_000, tailBytes: 64 << 10, memoryLimitBytes: 128 << 20 };
 /** What an entry takes in the table and its indexes, besides its command. */
 const ROW_BYTES = 150;
 /** The backlog may always hold this many documents, so that a few large ones that keep failing do not stop it. */
@@ -85,7 +85,7 @@ export class FollowedDocuments {
 
   /** Whether the leader may fetch more of the backlog. Documents that are in use do not count, because they may stay for ever. */
   get hasRoomForBacklog(): boolean {
-    return this.untouched.size < BACKLOG_DOCUMENTS || this.untouchedBytes <= this.options.limits.crowdedBytes;
+    return this.untouched.size < BACKLOG_DOCUMENTS || this.untouchedBytes <= this.options.limits.memoryLimitBytes;
   }
 
   /** Notes that a document is needed. Returns whether the store has it, and otherwise has it fetched. */
@@ -97,7 +97,7 @@ export class FollowedDocuments {
   }
 
   /** Marks a document to be fetched in a separate call, so that a large or unreadable one cannot delay the edits of all others. */
-  setApart(name: string): void {
+  fetchSeparately(name: string): void {
     if (this.wanted.delete(name)) this.separate.add(name);
   }
 
@@ -156,7 +156,7 @@ export class FollowedDocuments {
     for (const [name, { tailBytes, snapshotBytes, enteredMs, attempts, dueMs }] of this.all) {
       if (tailBytes === 0 || dueMs > startMs) continue;
       const document = documents.documents.get(name);
-      const isQuiet = nowMs - enteredMs >= (this.isCrowded ? limits.unusedMs : limits.quietMs);
+      const isQuiet = nowMs - enteredMs >= (this.isOverMemoryLimit ? limits.unusedMs : limits.quietMs);
       const isLong = tailBytes >= Math.max(limits.tailBytes, snapshotBytes);
       if (!isQuiet && !isLong && document?.exists === true) continue;
       bytes += document?.bytes ?? 0;
@@ -177,7 +177,7 @@ export class FollowedDocuments {
         followed.usedMs = nowMs;
         this.touch(name);
       } else if (awaitsHook || (isLeader && followed.tailBytes > 0)) continue;
-      else if (this.isCrowded || nowMs - followed.usedMs >= limits.unusedMs) this.forget(name);
+      else if (this.isOverMemoryLimit || nowMs - followed.usedMs >= limits.unusedMs) this.forget(name);
     }
   }
 
@@ -186,9 +186,9 @@ export class FollowedDocuments {
     this.separate.clear();
   }
 
-  private get isCrowded(): boolean {
+  private get isOverMemoryLimit(): boolean {
     const { documents, limits } = this.options;
-    return documents.storedBytes + documents.memoryBytes > limits.crowdedBytes;
+    return documents.storedBytes + documents.memoryBytes > limits.memoryLimitBytes;
   }
 
   private snapshotOf(name: string): DueSnapshot {

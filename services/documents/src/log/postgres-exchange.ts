@@ -8,7 +8,7 @@ import type {
   Entry,
   FetchAnswer,
   FetchRequest,
-  News,
+  UnseenState,
   SaveRequest,
   TableAnswer,
   TableRequest,
@@ -18,8 +18,8 @@ import type {
 type EntryJson = readonly [position: number, timeMs: number, name: string, command: string];
 type DocumentJson = readonly [state: string | null, entries: readonly EntryJson[], position: number];
 
-/** What the function `news` returns. Names and bytes are in Base64. */
-interface NewsJson extends Pick<News, "era" | "position" | "timeMs" | "isReset" | "instances"> {
+/** The {@link UnseenState} as the SQL function `news` returns it. Names and bytes are in Base64. */
+interface UnseenJson extends Pick<UnseenState, "era" | "position" | "timeMs" | "isReset" | "instances"> {
   readonly entries: readonly EntryJson[];
   readonly revocations: readonly (readonly [scope: Revocation["scope"], name: string, epoch: number, timeMs: number])[];
   readonly messages: readonly (readonly [sender: string, data: string])[];
@@ -43,8 +43,8 @@ export async function exchangeWith(database: Database, request: TableRequest): P
   };
   const answer = await call(database, json, { effect: write === undefined ? "none" : "once" });
   // The cast is safe, because the function has checked that it has our version.
-  const { writtenAfter, news } = JSON.parse(answer!) as { writtenAfter: number | null; news: NewsJson | null };
-  return { writtenAfter: writtenAfter ?? undefined, news: news === null ? undefined : newsOf(news) };
+  const { writtenAfter, news } = JSON.parse(answer!) as { writtenAfter: number | null; news: UnseenJson | null };
+  return { writtenAfter: writtenAfter ?? undefined, unseen: news === null ? undefined : unseenOf(news) };
 }
 
 /** @throws as {@link exchangeWith} does. */
@@ -95,7 +95,7 @@ function writeJson({ commands, unrevoked, revocations, messages, presence }: Tab
   };
 }
 
-function newsOf(news: NewsJson): News {
+function unseenOf(news: UnseenJson): UnseenState {
   return {
     ...news,
     entries: news.entries.map(entryOf),

@@ -10,7 +10,7 @@ export class SeparateFetches {
   /** The documents in the order of their turns, with the time before which they are fetched only for a caller. */
   private readonly queue = new Map<string, { readonly failures: number; readonly dueMs: number }>();
   /** The queued documents that are fetched even while the backlog pauses. */
-  private readonly hurried = new Set<string>();
+  private readonly prioritized = new Set<string>();
   private current: { readonly name: string; readonly entries: Entry[]; answer?: FetchAnswer } | undefined;
   /** Whether a call is under way. That may outlast {@link clear}. */
   private isFetching = false;
@@ -29,9 +29,9 @@ export class SeparateFetches {
   }
 
   /** Moves a queued document ahead of the backlog, because a caller on another instance may be waiting for its export. */
-  hurry(name: string, nowMs: number): void {
+  prioritize(name: string, nowMs: number): void {
     const isDue = (this.queue.get(name)?.dueMs ?? Infinity) <= nowMs;
-    if (isDue && name !== this.current?.name) this.hurried.add(name);
+    if (isDue && name !== this.current?.name) this.prioritized.add(name);
   }
 
   /**
@@ -41,10 +41,10 @@ export class SeparateFetches {
    */
   begin(awaited: readonly string[], wantsAll: boolean, nowMs: number): string | undefined {
     if (this.isFetching || this.hasArrived) return undefined;
-    let name = [...awaited, ...this.hurried].find((each) => this.has(each));
+    let name = [...awaited, ...this.prioritized].find((each) => this.has(each));
     if (wantsAll) name ??= [...this.queue].find(([, { dueMs }]) => dueMs <= nowMs)?.[0];
     if (name === undefined) return undefined;
-    this.hurried.delete(name);
+    this.prioritized.delete(name);
     this.current = { name, entries: [] };
     this.isFetching = true;
     return name;
@@ -79,6 +79,6 @@ export class SeparateFetches {
   clear(): void {
     this.current = undefined;
     this.queue.clear();
-    this.hurried.clear();
+    this.prioritized.clear();
   }
 }

@@ -43,7 +43,7 @@ function start(t: TestContext, written: readonly string[] = [], text?: string) {
   const log = new TableLog({
     documents,
     clock,
-    limits: { unusedMs: 1000, quietMs: 1000, tailBytes: 1 << 20, crowdedBytes: 100 },
+    limits: { unusedMs: 1000, quietMs: 1000, tailBytes: 1 << 20, memoryLimitBytes: 100 },
     instance: "own",
     hasHook: true,
     table: {

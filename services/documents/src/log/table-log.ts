@@ -24,7 +24,7 @@ import {
   type FetchAnswer,
   type FetchedDocument,
   INSTANCE_MS,
-  type News,
+  type UnseenState,
   type Table,
   type TableAnswer,
   type TableRequest,
@@ -204,7 +204,7 @@ export class TableLog implements DocumentLog {
         end(() => {
           if (this.era !== "") this.options.onWarning(reason);
           // One of the documents may be the cause, and must not make the next exchange fail too.
-          for (const name of request.fetch) this.followed.setApart(name);
+          for (const name of request.fetch) this.followed.fetchSeparately(name);
           this.onFailure(isDefinite && request.write !== undefined);
         }),
     );
@@ -290,7 +290,7 @@ export class TableLog implements DocumentLog {
     return { commands, revocations, unrevoked: [...unrevoked], messages: this.peers.take(), presence };
   }
 
-  private onAnswer(request: TableRequest, { writtenAfter, news }: TableAnswer, reads: readonly Read[]): void {
+  private onAnswer(request: TableRequest, { writtenAfter, unseen }: TableAnswer, reads: readonly Read[]): void {
     const [{ write }, { followed }] = [request, this];
     this.isCutOff = false;
     if (writtenAfter !== undefined) {
@@ -301,44 +301,44 @@ export class TableLog implements DocumentLog {
       this.batch = undefined;
     }
     this.mustRead = true;
-    if (news === undefined) return;
-    this.apply(request, news);
+    if (unseen === undefined) return;
+    this.apply(request, unseen);
     for (const [call, result] of this.batch?.calls ?? []) this.endCall(call, { type: "done", result: result() });
     this.batch = undefined;
     for (const read of reads)
       if (read.name === undefined || (this.reads.has(read) && followed.use(read.name))) this.endRead(read, true);
-    this.guarded(() => this.peers.receive(news));
+    this.guarded(() => this.peers.receive(unseen));
     this.mustRead = write !== undefined && this.needsFetch;
   }
 
-  private apply({ fetch }: TableRequest, news: News): void {
+  private apply({ fetch }: TableRequest, unseen: UnseenState): void {
     const [{ documents, instance, clock, isListening }, { followed }] = [this.options, this];
-    if (news.isReset) this.startOver();
-    if (news.position !== this.position) this.grewMs = clock.now();
-    const isBusy = news.instances.length > 1 && clock.now() - this.grewMs < STILL_MS;
+    if (unseen.isReset) this.startOver();
+    if (unseen.position !== this.position) this.grewMs = clock.now();
+    const isBusy = unseen.instances.length > 1 && clock.now() - this.grewMs < STILL_MS;
     this.dueMs.poll = isListening() ? Infinity : clock.now() + (isBusy ? POLL_MS : IDLE_POLL_MS);
-    [this.era, this.position, this.nowMs] = [news.era, news.position, news.timeMs];
+    [this.era, this.position, this.nowMs] = [unseen.era, unseen.position, unseen.timeMs];
     // Revocations come first, so that a revoked reader gets none of the later edits.
-    for (const revocation of news.revocations) documents.revocations.set(revocation);
-    if (news.revocations.length > 0) documents.onRevoked();
-    for (const entry of news.entries) {
+    for (const revocation of unseen.revocations) documents.revocations.set(revocation);
+    if (unseen.revocations.length > 0) documents.onRevoked();
+    for (const entry of unseen.entries) {
       followed.separate.onEntry(entry);
       const result = followed.apply(entry);
       if (result !== undefined) this.batch?.onApplied(entry.position, result);
-      if (this.isLeader && !followed.use(entry.name)) followed.separate.hurry(entry.name, clock.now());
+      if (this.isLeader && !followed.use(entry.name)) followed.separate.prioritize(entry.name, clock.now());
     }
     // The fetched documents come after the entries, because they already include those.
-    for (const [at, document] of news.documents.entries()) {
-      if (document === "large") followed.setApart(fetch[at]!);
+    for (const [at, document] of unseen.documents.entries()) {
+      if (document === "large") followed.fetchSeparately(fetch[at]!);
       else this.follow(fetch[at]!, document);
     }
-    const arrived = followed.separate.take(news.position);
+    const arrived = followed.separate.take(unseen.position);
     if (arrived !== undefined) this.follow(arrived.name, arrived);
-    if (news.backlog !== undefined && this.isLeader) {
-      for (const name of news.backlog) followed.use(name);
-      this.backlogAfter = news.backlog[BACKLOG_NAMES - 1];
+    if (unseen.backlog !== undefined && this.isLeader) {
+      for (const name of unseen.backlog) followed.use(name);
+      this.backlogAfter = unseen.backlog[BACKLOG_NAMES - 1];
     }
-    this.lead(news.instances[0] === instance);
+    this.lead(unseen.instances[0] === instance);
   }
 
   private startOver(): void {

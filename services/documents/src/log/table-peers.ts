@@ -2,22 +2,22 @@
 
 import { type Codec, encode, list, type NodeId, option, Reader, struct, text } from "@quorate/kernel";
 
-import { type Peers, presenceCodec, type PresenceMessage, type PresenceVocabulary } from "../rooms/presence-link.ts";
+import { type Peers, peerMessageCodec, type PeerMessage, type PeerVocabulary } from "../rooms/peer-link.ts";
 import { concat } from "../wire/messages.ts";
-import type { News } from "./table.ts";
+import type { UnseenState } from "./table.ts";
 
 interface Envelope {
   /** The receivers, or undefined for all instances. */
   readonly to: readonly NodeId[] | undefined;
-  readonly message: PresenceMessage;
+  readonly message: PeerMessage;
 }
 
-export const envelopeCodec: Codec<Envelope> = struct<Envelope>({ to: option(list(text)), message: presenceCodec });
+export const envelopeCodec: Codec<Envelope> = struct<Envelope>({ to: option(list(text)), message: peerMessageCodec });
 /** Further messages are dropped while this many bytes wait for the database. */
 const QUEUED_BYTES = 16 << 20;
 
 export class TablePeers implements Peers {
-  onOutput: (output: PresenceVocabulary["Output"]) => void = () => {};
+  onOutput: (output: PeerVocabulary["Output"]) => void = () => {};
   private readonly instance: string;
   private readonly onQueued: () => void;
   private others: readonly NodeId[] = [];
@@ -33,7 +33,7 @@ export class TablePeers implements Peers {
     return this.others;
   }
 
-  tell(message: PresenceMessage, to?: readonly NodeId[]): void {
+  tell(message: PeerMessage, to?: readonly NodeId[]): void {
     // An instance that is alone writes no cursors. One that joins later asks for them.
     if (message.type === "states" && (to ?? this.others).length === 0) return;
     if (this.queuedBytes > QUEUED_BYTES) return;
@@ -50,7 +50,7 @@ export class TablePeers implements Peers {
   }
 
   /** @throws MalformedInput */
-  receive({ instances, messages }: News): void {
+  receive({ instances, messages }: UnseenState): void {
     const gone = this.others.filter((each) => !instances.includes(each));
     this.others = instances.filter((each) => each !== this.instance);
     for (const { sender: from, data } of messages) {

@@ -46,7 +46,7 @@ export interface TableWrite {
   readonly presence: "staying" | "leaving" | undefined;
 }
 
-export interface TableRequest extends Pick<News, "era" | "position"> {
+export interface TableRequest extends Pick<UnseenState, "era" | "position"> {
   readonly instance: string;
   /**
    * Whether the instance has a `change` hook. Instances differ in this only during a deployment that adds or retires the hook. An
@@ -70,7 +70,7 @@ export interface FetchedDocument {
 }
 
 /** The part of the database's state that the instance has not seen yet. All fields describe the same moment. */
-export interface News {
+export interface UnseenState {
   /** Changes whenever commits may have been lost. The same position may mean different entries in two eras. */
   readonly era: string;
   /** The end of the log. */
@@ -97,19 +97,19 @@ export interface TableAnswer {
   /** The position before the first of the written commands, or undefined if nothing was written. */
   readonly writtenAfter: number | undefined;
   /** What the instance has not seen yet. If the answer to a write leaves this out, the instance reads it in a further call. */
-  readonly news: News | undefined;
+  readonly unseen: UnseenState | undefined;
 }
 
-export interface SaveRequest extends Pick<News, "era" | "position"> {
+export interface SaveRequest extends Pick<UnseenState, "era" | "position"> {
   readonly snapshots: readonly Snapshot[];
 }
 
-export interface FetchRequest extends Pick<News, "era"> {
+export interface FetchRequest extends Pick<UnseenState, "era"> {
   readonly name: string;
 }
 
 /** A document, and the end of the log at the moment when it was read. */
-export interface FetchAnswer extends FetchedDocument, Pick<News, "position"> {}
+export interface FetchAnswer extends FetchedDocument, Pick<UnseenState, "position"> {}
 
 /** Calls either `reply` or `fail`, later and within a timeout. A write that has failed may still commit, unless `isDefinite` is set. */
 export type TableCall<Request, Answer> = (

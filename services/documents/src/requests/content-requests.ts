@@ -11,7 +11,7 @@ import { type HttpResponse, json } from "@quorate/http";
 
 import type { Editable, Send } from "../client/content.ts";
 import type { Credentials } from "../gateway/access.ts";
-import type { Admitted } from "../gateway/admission.ts";
+import type { OpenResult } from "../gateway/document-opener.ts";
 import { versionsOf } from "../gateway/administration.ts";
 import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
@@ -22,7 +22,7 @@ import type { Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf, replacing } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
-import { type Hindrance, unreached } from "../storage/loading.ts";
+import { type LoadFailure, unreached } from "../storage/loading.ts";
 
 export interface ContentRequest {
   readonly name: string;
@@ -48,7 +48,7 @@ const STATUS = {
   full: 507,
 } as const;
 
-const STOPPING: Hindrance = { type: "unavailable", reason: "this node is stopping" };
+const STOPPING: LoadFailure = { type: "unavailable", reason: "this node is stopping" };
 
 const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Answer>> = {
   update: (doc) => ({ status: 200, type: "application/octet-stream", body: doc.encode() }),
@@ -64,7 +64,7 @@ export class ContentRequests {
    * The callbacks of the requests that wait for authentication or for their document to load. It is undefined after
    * {@link close}.
    */
-  private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
+  private waiting: Set<(failure: LoadFailure) => void> | undefined = new Set();
   /** For each document, the latest write or replacement that is still in progress. The next one waits for it. */
   private readonly writes = new Map<string, Promise<unknown>>();
 
@@ -79,26 +79,26 @@ export class ContentRequests {
    * @param context - The context for the `load` and `change` hooks, as JSON.
    */
   trusted(user: string | undefined, context?: string): Send {
-    const { admission } = this.gateway;
-    const author = user === undefined ? undefined : admission.authorOf(user, context);
+    const { opener } = this.gateway;
+    const author = user === undefined ? undefined : opener.authorOf(user, context);
     return async (name, query, body) => {
       const fault = faultOf(name, query);
       if (fault !== "") return refusal("badRequest", fault);
-      const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) => admission.load(name, reply, context));
-      if (hindrance?.type === "damaged") return refusal("damaged", hindrance.reason);
-      if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
+      const failure = await this.unlessClosed<LoadFailure | undefined>((reply) => opener.load(name, reply, context));
+      if (failure?.type === "damaged") return refusal("damaged", failure.reason);
+      if (failure !== undefined) return refusal("unavailable", failure.reason);
       return this.answer({ name, query, body, author });
     };
   }
 
-  admit(name: string, credentials: Credentials): Promise<Admitted> {
-    return this.unlessClosed<Admitted>((reply) => this.gateway.admission.admit(name, credentials, reply));
+  admit(name: string, credentials: Credentials): Promise<OpenResult> {
+    return this.unlessClosed<OpenResult>((reply) => this.gateway.opener.open(name, credentials, reply));
   }
 
   /** Brings a document up to date for a request that has had to wait since it was admitted. */
-  catchUp(name: string): Promise<Hindrance | undefined> {
+  catchUp(name: string): Promise<LoadFailure | undefined> {
     const { log } = this.gateway;
-    return this.unlessClosed<Hindrance | undefined>((reply) =>
+    return this.unlessClosed<LoadFailure | undefined>((reply) =>
       log.catchUp(name, (isCurrent) => reply(isCurrent ? undefined : unreached(log))),
     );
   }
@@ -126,7 +126,7 @@ export class ContentRequests {
     this.waiting = undefined;
   }
 
-  private unlessClosed<T>(begin: (reply: (value: T) => void) => void): Promise<T | Hindrance> {
+  private unlessClosed<T>(begin: (reply: (value: T) => void) => void): Promise<T | LoadFailure> {
     const { waiting } = this;
     if (waiting === undefined) return Promise.resolve(STOPPING);
     return new Promise((resolve) => {
@@ -173,8 +173,8 @@ export class ContentRequests {
     const { name } = request;
     const earlier = this.writes.get(name);
     const run = async (): Promise<Answer> => {
-      const hindrance = earlier && (await this.catchUp(name));
-      if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
+      const failure = earlier && (await this.catchUp(name));
+      if (failure !== undefined) return refusal("unavailable", failure.reason);
       return await this.writeNow(request, change);
     };
     const turn = (earlier ?? Promise.resolve()).then(run, run);

@@ -80,7 +80,7 @@ test("an edit of a card that a user has removed does not reach the card that too
   assert.deepEqual(await content.json("page"), { cards: [{ title: "book a flight", done: false }] });
 });
 
-test("what was read can be written to a log that lacks those edits", async (t) => {
+test("an edit is stored even if the log has lost edits that it was based on", async (t) => {
   const [one, other] = await Promise.all([start(t), start(t)]);
   await one.content.write("page", { text: "the password is hunter2 budget" });
   assert.equal(await other.put({ ...(await one.get()), content: { text: "the budget approved" } }), 200);
@@ -114,7 +114,7 @@ test("an edit writes nothing if its function returns no content, or its signal h
   assert.equal(await content.text("page"), "one");
 });
 
-test("a base gives no right to write, and must be a valid document within the limits", async (t) => {
+test("a request with a base still needs write access, and its base must be a valid document within the limits", async (t) => {
   let access: "read" | "write" = "read";
   const { content, documents, get, put } = await start(t, { hooks: { authenticate: () => ({ user: "ann", access }) } });
   await content.write("page", { text: "one" });

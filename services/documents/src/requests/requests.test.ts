@@ -103,7 +103,7 @@ test("a wrong request is explained, and changes nothing", async (t) => {
   assert.equal(documents.size, 0);
 });
 
-test("a client takes the address that providers get, and no name that is not a string", async (t) => {
+test("a client accepts the same URL as a Yjs provider, and refuses a name that is not a string", async (t) => {
   const { as, url } = await start(t);
   const client = new DocumentClient({ endpoints: [url], token: "ann" });
   await client.apply("a", typed(new Y.Doc(), "x"));

@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http";
 
 import { type AllowedPages, type HttpResponse, json, pageRefusal, readBytes } from "@quorate/http";
 
-import type { Admitted } from "../gateway/admission.ts";
+import type { OpenResult } from "../gateway/document-opener.ts";
 import { roomOf } from "../wire/room-url.ts";
 import { type ContentRequests, faultOf, refusal } from "./content-requests.ts";
 
@@ -74,15 +74,15 @@ async function answerAllowed(
     admitted = await requests.admit(name, credentials);
     if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
   }
-  const hindrance = await requests.catchUp(name);
-  if (hindrance !== undefined) return refusalOf(hindrance);
+  const failure = await requests.catchUp(name);
+  if (failure !== undefined) return refusalOf(failure);
   const isReplacement = method === "PUT" && query.get("as") === "update";
   const body = method === "PUT" && !isReplacement ? new TextDecoder().decode(update) : update;
   return requests.answer({ name, query, body, isReplacement, author: admitted.author });
 }
 
 /** Returns the answer for a client that was not admitted, or that wants to write but may only read. */
-function refusalOf(admitted: Admitted): HttpResponse {
+function refusalOf(admitted: OpenResult): HttpResponse {
   if (admitted.type === "granted") return refusal("forbidden", "this client may only read");
   if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
   return refusal(admitted.type === "damaged" ? "damaged" : "unavailable", admitted.reason);

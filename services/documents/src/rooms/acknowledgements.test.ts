@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Acknowledgements } from "./acknowledgements.ts";
 
-test("acknowledgements wait for the answer to each step 1 and for edits in progress, later ones do not", () => {
+test("acknowledgements wait for the answer to each SyncStep1 and for edits in progress, later ones do not", () => {
   const acknowledgements = new Acknowledgements();
   acknowledgements.onSyncStep1Sent();
   acknowledgements.onSyncStep1Sent();
@@ -17,7 +17,7 @@ test("acknowledgements wait for the answer to each step 1 and for edits in progr
   assert.equal(acknowledgements.take(1), 1);
 });
 
-test("a client that never answers step 1 gets its acknowledgements at the limit", () => {
+test("a client that never answers a SyncStep1 gets its acknowledgements at the limit", () => {
   const acknowledgements = new Acknowledgements();
   acknowledgements.onSyncStep1Sent();
   for (let i = 0; i < 10_000; i++) acknowledgements.onStored();

@@ -25,7 +25,8 @@ export type EditOutcome =
 export const STORAGE_FULL =
   "the storage is full: delete documents, or remove old versions with documents.removeVersion";
 
-export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
+/** The outcome of an edit whose client is allowed to make it. */
+export type StoreOutcome = Exclude<EditOutcome, { type: "refused" }>;
 
 /** An update up to this length is always decoded and examined, even if it is longer than the storage quota. */
 const SHORT_BYTES = 8 << 20;
@@ -40,7 +41,7 @@ const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be 
  * need more is first tried on a copy of the document. That takes over a second for a large document, so the limit is
  * far above the cost of ordinary edits.
  */
-const PASSES = 200_000_000;
+const SCAN_STEPS = 200_000_000;
 
 /**
  * Edits that arrive while earlier ones are being stored are collected, and then share a log entry and a disk sync. They wait at most
@@ -109,7 +110,7 @@ export class Editing {
   }
 
   /** Checks an edit of this length against the storage quota. Returns the failure, or undefined if there is room. */
-  refusalOf(bytes: number): Unrefused | undefined {
+  quotaFault(bytes: number): StoreOutcome | undefined {
     if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
       return this.quota.exceeded ? { type: "full" } : undefined;
     }
@@ -120,11 +121,11 @@ export class Editing {
    * Checks a client's copy of a whole document before this node decodes it, with the same limits as for an edit.
    * @throws DocumentError if the update is invalid, or would take too long to decode.
    */
-  faultOfCopy(update: Uint8Array): Unrefused | undefined {
-    const [refusal, empty] = [this.refusalOf(update.length), new Doc({ client: 0 })];
+  faultOfCopy(update: Uint8Array): StoreOutcome | undefined {
+    const [refusal, empty] = [this.quotaFault(update.length), new Doc({ client: 0 })];
     if (refusal !== undefined) return refusal;
     if (!fitsInto(empty, update, this.documents.openLimit)) return { type: "invalid", reason: TOO_LARGE };
-    checkCost(empty, update, PASSES);
+    checkCost(empty, update, SCAN_STEPS);
     return undefined;
   }
 
@@ -141,7 +142,7 @@ export class Editing {
       this.count(outcome.type);
       onOutcome(outcome);
     };
-    const refusal = this.refusalOf(edit.update.length) ?? this.faultOf(edit);
+    const refusal = this.quotaFault(edit.update.length) ?? this.faultOf(edit);
     if (refusal !== undefined) return finish(refusal);
     const restores = this.documents.documents.get(edit.name)?.restores ?? 0;
     this.quota.reserve(edit.update.length);
@@ -164,7 +165,7 @@ export class Editing {
           this.count(outcome.type);
           onOutcome(outcome);
         };
-        const refusal = this.refusalOf(edit.update.length) ?? this.faultOf(edit);
+        const refusal = this.quotaFault(edit.update.length) ?? this.faultOf(edit);
         if (refusal !== undefined) return finish(refusal);
         this.quota.reserve(edit.update.length);
         accepted.push({ edit, onOutcome: finish });
@@ -238,10 +239,10 @@ export class Editing {
    */
   private faultOf({ name, update, load }: Edit): EditOutcome | undefined {
     try {
-      const reason = this.documents.lackOfRoom(name, update, this.clock.now());
+      const reason = this.documents.sizeFault(name, update, this.clock.now());
       if (reason !== "") return { type: "invalid", reason };
       // A row is not checked, because it comes from the application, and the check would decode it once more.
-      if (load?.type !== "row") checkCost(this.read(name), update, PASSES);
+      if (load?.type !== "row") checkCost(this.read(name), update, SCAN_STEPS);
       return undefined;
     } catch (error) {
       if (error instanceof DocumentError) return { type: "invalid", reason: error.message };

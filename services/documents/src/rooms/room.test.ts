@@ -68,7 +68,7 @@ test("while 200 people type, a client gets one merged update every 30 ms, and cu
   let now = 0;
   const clock = { ...systemClock, now: () => now };
   const room = new Room({ name: "a", atEnd: (write) => write(), clock, nodes: () => 1 });
-  const [doc, shown] = [new Y.Doc(), new Awareness({ client: 0 })];
+  const [doc, forwarded] = [new Y.Doc(), new Awareness({ client: 0 })];
   let count = 0;
   room.sessions.add({
     address: "",
@@ -81,7 +81,7 @@ test("while 200 people type, a client gets one merged update every 30 ms, and cu
       for (const message of messagesIn(frames)) {
         count++;
         if (message[0] === MESSAGE.sync) Y.applyUpdate(doc, bytes.read(new Reader(message.subarray(2))));
-        else shown.apply(bytes.read(new Reader(message.subarray(1))), now);
+        else forwarded.apply(bytes.read(new Reader(message.subarray(1))), now);
       }
     },
   });
@@ -109,7 +109,7 @@ test("while 200 people type, a client gets one merged update every 30 ms, and cu
   assert.equal(doc.getText("text").length, 200);
   pass(200);
   assert.deepEqual(
-    [...shown.states.values()],
+    [...forwarded.states.values()],
     people.map(() => ({ at: 1 })),
   );
 });

@@ -9,10 +9,10 @@ import { framesOf } from "@quorate/http";
 import type { Granted } from "../gateway/access.ts";
 import { awarenessMessage, MESSAGE, QUERY_AWARENESS, statelessMessage, SYNC, syncMessage } from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
-import { Presence, readStates, removalOf } from "./presence.ts";
+import { AwarenessStates, readStates, removalOf } from "./awareness-states.ts";
 
 /** The part of a session that its room uses. */
-export interface Member {
+export interface RoomSession {
   /**
    * The address that starts each of the session's messages. It is empty for y-websocket. For Hocuspocus it is the
    * document's name, possibly followed by an id.
@@ -34,20 +34,20 @@ export interface Member {
 }
 
 /** The source of an awareness state: a session on this node, or the name of another node. */
-export type Owner = Member | string;
+export type Owner = RoomSession | string;
 
 /**
  * When a client reconnects, all clients of the document are asked to resend their awareness states. That is skipped if
  * this node has more sessions of the document than this, because every session would receive every state. Clients then
  * see each other again after their regular renewal, within 15 s.
  */
-const REPEATING = 100;
+const RENEW_ALL_SESSIONS = 100;
 /**
  * If a document has fewer users than this, every new connection is treated as a reconnect, so all users resend their
  * awareness states. The number is low because that traffic grows with the square of the number of users.
  */
 const FEW_USERS = 20;
-const REFRESH_MS = 50;
+const RENEW_ALL_MS = 50;
 
 /**
  * Edits are sent to a document's clients in batches, and a batch costs one socket write per client. The pause between
@@ -64,11 +64,11 @@ const EDIT_MS = 30;
  */
 const MERGE_BYTES = 1 << 20;
 /**
- * While a document with more users than this is being edited, awareness states go out only every `CROWD_MS`. An editor
+ * While a document with more users than this is being edited, awareness states go out only every `MANY_USERS_MS`. An editor
  * redraws all cursors for each such message, and nobody follows that many cursors closely.
  */
-const CROWD = 50;
-const CROWD_MS = 400;
+const MANY_USERS = 50;
+const MANY_USERS_MS = 400;
 
 export interface RoomOptions extends Schedule {
   readonly name: string;
@@ -78,8 +78,8 @@ export interface RoomOptions extends Schedule {
 
 export class Room {
   readonly name: string;
-  readonly presence: Presence<Owner> = new Presence();
-  readonly sessions: Set<Member> = new Set();
+  readonly awareness: AwarenessStates<Owner> = new AwarenessStates();
+  readonly sessions: Set<RoomSession> = new Set();
   private readonly options: RoomOptions;
   /** The updates that are queued for the next broadcast to all sessions. */
   private readonly updates: Uint8Array[] = [];
@@ -87,9 +87,9 @@ export class Room {
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
   /** When the last broadcast with awareness states went out. */
-  private shownMs = -Infinity;
+  private awarenessSentMs = -Infinity;
   private readonly write: NextRun;
-  private cancelRefresh: (() => void) | undefined;
+  private cancelRenewAll: (() => void) | undefined;
 
   constructor(options: RoomOptions) {
     this.options = options;
@@ -110,7 +110,7 @@ export class Room {
    * Sends a stateless message at once to all sessions but the sender's. y-websocket clients are skipped, because their
    * protocol has no such messages.
    */
-  announce(payload: string, sender?: Member): void {
+  announce(payload: string, sender?: RoomSession): void {
     const messages = [statelessMessage(payload)];
     for (const session of this.sessions) {
       if (session !== sender && session.address !== "") session.send(messages);
@@ -122,7 +122,7 @@ export class Room {
    * echo. Sending is delayed a little: a cursor usually moves because of an edit, and both can go out together once the
    * edit is stored.
    */
-  show(clients: readonly number[]): void {
+  queueAwareness(clients: readonly number[]): void {
     if (clients.length === 0) return;
     for (const client of clients) this.changed.add(client);
     this.write.at(this.options.clock.now() + this.pauseMs);
@@ -140,12 +140,12 @@ export class Room {
   receive(update: Uint8Array, from: string, isFirst: boolean): Uint8Array | undefined {
     const states = readStates(update);
     const isReturn = isFirst && states.some(({ client }) => this.mayHaveReturned(client));
-    const changed = this.presence.apply(states, { owner: from, nowMs: this.options.clock.now() });
-    this.show(changed);
-    this.recall(changed.filter((client) => !this.presence.has(client)));
-    if (isReturn) this.refresh();
+    const changed = this.awareness.apply(states, { owner: from, nowMs: this.options.clock.now() });
+    this.queueAwareness(changed);
+    this.renewRemoved(changed.filter((client) => !this.awareness.has(client)));
+    if (isReturn) this.renewAll();
     const [first] = states;
-    const ignored = isFirst && first && changed.length === 0 && this.presence.get(first.client);
+    const ignored = isFirst && first && changed.length === 0 && this.awareness.get(first.client);
     return ignored ? removalOf(ignored) : undefined;
   }
 
@@ -154,9 +154,9 @@ export class Room {
    * clients.
    */
   leave(owner: Owner): readonly number[] {
-    const gone = this.presence.remove(owner, this.options.clock.now());
-    this.show(gone);
-    this.recall(gone);
+    const gone = this.awareness.remove(owner, this.options.clock.now());
+    this.queueAwareness(gone);
+    this.renewRemoved(gone);
     return gone;
   }
 
@@ -166,7 +166,7 @@ export class Room {
    * assume yes.
    */
   mayHaveReturned(client: number): boolean {
-    return this.presence.knows(client) || this.presence.count < FEW_USERS;
+    return this.awareness.knows(client) || this.awareness.count < FEW_USERS;
   }
 
   /**
@@ -174,23 +174,23 @@ export class Room {
    * others remove each other's states but remember the clocks. They would ignore states with those same clocks, and so
    * not see each other until the next renewal.
    */
-  refresh(): void {
-    this.cancelRefresh ??= this.options.clock.after(REFRESH_MS, () => {
-      this.cancelRefresh = undefined;
-      if (this.sessions.size > REPEATING) return;
+  renewAll(): void {
+    this.cancelRenewAll ??= this.options.clock.after(RENEW_ALL_MS, () => {
+      this.cancelRenewAll = undefined;
+      if (this.sessions.size > RENEW_ALL_SESSIONS) return;
       for (const session of this.sessions) this.renew(session);
     });
   }
 
   /** Makes one client resend its awareness state with a higher clock, by telling it that its state was removed. */
-  renew(session: Member): void {
-    const state = session.client === undefined ? undefined : this.presence.get(session.client);
+  renew(session: RoomSession): void {
+    const state = session.client === undefined ? undefined : this.awareness.get(session.client);
     if (state === undefined) return;
     session.send([awarenessMessage(removalOf(state)), QUERY_AWARENESS]);
   }
 
   close(): void {
-    this.cancelRefresh?.();
+    this.cancelRenewAll?.();
     this.write.cancel();
   }
 
@@ -198,17 +198,17 @@ export class Room {
    * Asks clients to resend their awareness states if those were just removed although the clients are still connected.
    * That happens when a client reconnects before its old connection has closed.
    */
-  private recall(removed: readonly number[]): void {
+  private renewRemoved(removed: readonly number[]): void {
     if (removed.length === 0) return;
     const clients = new Set<number | undefined>(removed);
     for (const session of this.sessions) if (clients.has(session.client)) this.renew(session);
   }
 
   private get pauseMs(): number {
-    const { sessions, presence, options } = this;
+    const { sessions, awareness, options } = this;
     // Estimate the document's clients in the whole cluster. Without awareness states, assume that they are spread
     // evenly over the nodes.
-    const others = presence.count > 0 ? presence.count : sessions.size * options.nodes();
+    const others = awareness.count > 0 ? awareness.count : sessions.size * options.nodes();
     return Math.min(MAX_WRITE_MS, WRITE_MS * Math.max(sessions.size, others));
   }
 
@@ -216,10 +216,11 @@ export class Room {
     this.wroteMs = this.options.clock.now();
     const { changed } = this;
     const messages = merged(this.updates.splice(0)).map((each) => syncMessage(SYNC.update, each));
-    const mayWait = messages.length > 0 && this.presence.count > CROWD && this.wroteMs < this.shownMs + CROWD_MS;
+    const mayWait =
+      messages.length > 0 && this.awareness.count > MANY_USERS && this.wroteMs < this.awarenessSentMs + MANY_USERS_MS;
     if (changed.size > 0 && !mayWait) {
-      this.shownMs = this.wroteMs;
-      messages.push(awarenessMessage(this.presence.encode([...changed])));
+      this.awarenessSentMs = this.wroteMs;
+      messages.push(awarenessMessage(this.awareness.encode([...changed])));
       changed.clear();
     } else if (changed.size > 0) this.write.at(this.wroteMs + this.pauseMs);
     /** The encoded frames by address. Sessions with the same address share the same bytes. */

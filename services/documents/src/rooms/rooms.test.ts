@@ -65,9 +65,9 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
     write: (frame: Uint8Array) => later(() => receive(frame.subarray(2))),
   };
   const room = rooms.open("a");
-  const onShown = (clients: readonly number[], isFirst: boolean) => rooms.tell(room, clients, isFirst);
+  const onAwarenessChanged = (clients: readonly number[], isFirst: boolean) => rooms.tell(room, clients, isFirst);
   const permission = { untilMs: Infinity };
-  const options = { room, socket, address: "", prefix: new Uint8Array(0), clock, permission, onShown };
+  const options = { room, socket, address: "", prefix: new Uint8Array(0), clock, permission, onAwarenessChanged };
   // The cast is safe, because the test passes all options that awareness needs.
   const session = new Session(options as unknown as SessionOptions);
   room.sessions.add(session);

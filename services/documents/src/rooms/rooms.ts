@@ -9,7 +9,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Granted } from "../gateway/access.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
-import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
+import type { PeerMessage, PeerVocabulary } from "./peer-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
 import { Session } from "./session.ts";
 
@@ -18,7 +18,7 @@ const RESEND_MS = 500;
 
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
   /** Sends a message to some nodes; by default to all others. */
-  readonly tell: (message: PresenceMessage, to?: readonly NodeId[]) => void;
+  readonly tell: (message: PeerMessage, to?: readonly NodeId[]) => void;
   readonly documents: Pick<DocumentStore, "isDeleted">;
   /** Called when another node reports the documents that its clients have open. */
   readonly onOpenElsewhere?: (names: readonly string[]) => void;
@@ -56,7 +56,7 @@ export class Rooms {
   }
 
   /** Disconnects a document's clients because it was unloaded. They reconnect, which loads it again. */
-  sendAway(name: string): void {
+  disconnect(name: string): void {
     for (const session of this.rooms.get(name)?.sessions ?? []) {
       if (session instanceof Session) session.socket.close(CLOSE.tryLater, "the document was unloaded");
     }
@@ -84,7 +84,7 @@ export class Rooms {
 
   /** Sends states of this node's clients to the other nodes. */
   tell(room: Room, clients: readonly number[], isFirst: boolean, to?: readonly NodeId[]): void {
-    const update = room.presence.encode(clients);
+    const update = room.awareness.encode(clients);
     this.options.tell({ type: "states", document: room.name, update, isFirst }, to);
   }
 
@@ -132,7 +132,7 @@ export class Rooms {
    * Handles a message from another node's rooms, or the news that a node is unreachable.
    * @throws MalformedInput
    */
-  onPeer(output: PresenceVocabulary["Output"]): void {
+  onPeer(output: PeerVocabulary["Output"]): void {
     if (output.type === "gone") {
       for (const room of this.rooms.values()) room.leave(output.node);
       return;
@@ -143,10 +143,10 @@ export class Rooms {
     const room = this.rooms.get(message.document);
     if (room === undefined) return;
     if (message.type === "ask") {
-      const { presence } = room;
+      const { awareness } = room;
       // Answer only with the states of this node's own clients. For a state that came from another node, the owner is a
       // string: that node's name.
-      const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
+      const own = awareness.present().filter((each) => typeof awareness.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
     } else if (message.type === "stateless") room.announce(message.payload);
     else {
@@ -158,7 +158,7 @@ export class Rooms {
 
   /** Removes clients that were silent for too long. */
   expire(): void {
-    for (const room of this.rooms.values()) room.show(room.presence.expire(this.options.clock.now()));
+    for (const room of this.rooms.values()) room.queueAwareness(room.awareness.expire(this.options.clock.now()));
   }
 
   close(): void {

@@ -6,7 +6,7 @@
 import type { Edit } from "../state/commands.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { concat } from "../wire/messages.ts";
-import { COMMAND_BYTES, type Editing, type EditOutcome, type Submitted, type Unrefused } from "./editing.ts";
+import { COMMAND_BYTES, type Editing, type EditOutcome, type Submitted, type StoreOutcome } from "./editing.ts";
 
 /** Reading from the socket pauses when this many edits are waiting to be submitted. */
 const QUEUED = 64;
@@ -35,8 +35,8 @@ export class SessionEdits {
   /**
    * Buffers one part of a long update. Returns the failure if the quota has no room for it, and otherwise undefined.
    */
-  addPart(part: Uint8Array): Unrefused | undefined {
-    const refusal = this.editing.refusalOf(this.partsBytes + part.length);
+  addPart(part: Uint8Array): StoreOutcome | undefined {
+    const refusal = this.editing.quotaFault(this.partsBytes + part.length);
     if (refusal !== undefined) return refusal;
     // Copy the part, because a short view would keep the socket's whole buffer in memory.
     this.parts.push(new Uint8Array(part));

@@ -82,25 +82,29 @@ test("the clients of a deleted document are emptied and refused, also if it had 
   assert.equal(documents.size, 0);
 });
 
-test("a reader reads on after its editor has filled an emptied document", limits, async (t) => {
-  const { url, server, documents } = await startDocuments(t, {
-    access: (_name, { token }) => Promise.resolve({ type: "granted", canWrite: token === "", untilMs: Infinity }),
-  });
-  const ann = openWithYWebsocket(t, url, "a");
-  const reader = openWithYWebsocket(t, url, "a", { token: "read" });
-  watch(reader);
-  const warn = t.mock.method(console, "warn", () => {});
-  ann.text.insert(0, "old");
-  await until(() => reader.text.length === 3);
-  await server.administration.replace("a", {});
-  await until(() => reader.text.length + ann.text.length === 0);
-  // Add an empty paragraph, as Tiptap and Lexical do even when they are not editable.
-  reader.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
-  await until(() => warn.mock.callCount() === 1);
-  ann.text.insert(0, "new");
-  await until(() => reader.text.toJSON() === "new");
-  assert.deepEqual(documents.read("a").rootNames(), ["text"]);
-});
+test(
+  "a read-only client keeps reading after its editor has put a paragraph into an emptied document",
+  limits,
+  async (t) => {
+    const { url, server, documents } = await startDocuments(t, {
+      access: (_name, { token }) => Promise.resolve({ type: "granted", canWrite: token === "", untilMs: Infinity }),
+    });
+    const ann = openWithYWebsocket(t, url, "a");
+    const reader = openWithYWebsocket(t, url, "a", { token: "read" });
+    watch(reader);
+    const warn = t.mock.method(console, "warn", () => {});
+    ann.text.insert(0, "old");
+    await until(() => reader.text.length === 3);
+    await server.administration.replace("a", {});
+    await until(() => reader.text.length + ann.text.length === 0);
+    // Add an empty paragraph, as Tiptap and Lexical do even when they are not editable.
+    reader.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
+    await until(() => warn.mock.callCount() === 1);
+    ann.text.insert(0, "new");
+    await until(() => reader.text.toJSON() === "new");
+    assert.deepEqual(documents.read("a").rootNames(), ["text"]);
+  },
+);
 
 test("formatting stays if a writer edits before it has repeated a lost update", limits, async (t) => {
   const { url, documents } = await startDocuments(t);

@@ -28,12 +28,12 @@ import {
   syncStatus,
 } from "../wire/messages.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
-import { type Editing, STORAGE_FULL, type Unrefused } from "./editing.ts";
-import { readStates } from "./presence.ts";
-import type { Member, Room } from "./room.ts";
+import { type Editing, STORAGE_FULL, type StoreOutcome } from "./editing.ts";
+import { readStates } from "./awareness-states.ts";
+import type { RoomSession, Room } from "./room.ts";
 import { SessionEdits } from "./session-edits.ts";
 
-export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
+export interface SessionOptions extends Pick<RoomSession, "address" | "prefix"> {
   readonly room: Room;
   readonly socket: Channel;
   readonly editing: Editing;
@@ -45,7 +45,7 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
    * Called when this connection has set or changed awareness states, so that other nodes can be told. `isFirst` is true
    * for the client's first state.
    */
-  readonly onShown: (clients: readonly number[], isFirst: boolean) => void;
+  readonly onAwarenessChanged: (clients: readonly number[], isFirst: boolean) => void;
   /** Called with the size of each SyncStep2 for the client, so that encoding it counts towards the rate limit. */
   readonly onSyncStep2Sent: (bytes: number) => void;
   readonly onStateless: (payload: string) => void;
@@ -82,7 +82,7 @@ const VECTOR_BYTES = 4 << 20;
  */
 const FULL_MS = 3000;
 
-export class Session implements Member {
+export class Session implements RoomSession {
   readonly room: Room;
   readonly socket: Channel;
   readonly address: string;
@@ -198,8 +198,8 @@ export class Session implements Member {
    * @param isLate - The client's SyncStep1 was refused earlier and it sends no other, so it gets the document unasked.
    */
   begin(isLate: boolean): void {
-    const { presence } = this.room;
-    const present = presence.present();
+    const { awareness } = this.room;
+    const present = awareness.present();
     const messages: Uint8Array[] = [];
     // A y-websocket client gets our SyncStep1 now. A Hocuspocus client gets it later, together with
     // the SyncStep2 that answers its own SyncStep1.
@@ -208,13 +208,13 @@ export class Session implements Member {
     }
     if (isLate) messages.push(syncMessage(SYNC.step2, this.doc.encode()), QUERY_AWARENESS);
     this.isLoading = !isLate;
-    if (present.length > 0) messages.push(awarenessMessage(presence.encode(present)));
+    if (present.length > 0) messages.push(awarenessMessage(awareness.encode(present)));
     if (messages.length > 0) this.send(messages);
   }
 
   /** Sends an empty awareness message, because clients close a connection on which they receive nothing for 30 s. */
   keepAlive(): void {
-    this.send([awarenessMessage(this.room.presence.encode([]))]);
+    this.send([awarenessMessage(this.room.awareness.encode([]))]);
   }
 
   /** Handles one message. `reader` must be positioned at the message's type, after any address. */
@@ -234,8 +234,8 @@ export class Session implements Member {
     else if (type === MESSAGE.awareness) this.onAwareness(bytes.read(reader));
     else if (type === MESSAGE.stateless) this.options.onStateless(text.read(reader));
     else if (type === MESSAGE.queryAwareness) {
-      const { presence } = this.room;
-      this.send([awarenessMessage(presence.encode(presence.present()))]);
+      const { awareness } = this.room;
+      this.send([awarenessMessage(awareness.encode(awareness.present()))]);
     }
     // Ignore other message types. They are meant for server extensions, which this server does not have.
   }
@@ -288,7 +288,7 @@ export class Session implements Member {
     if (!this.permission.canWrite) return this.options.onInvalid(READ_ONLY);
     if (part.length === 0) throw new MalformedInput("a part of an update is empty");
     const refusal = this.edits.addPart(part);
-    if (refusal !== undefined) this.onStored(refusal);
+    if (refusal !== undefined) this.onOutcome(refusal);
   }
 
   /**
@@ -320,13 +320,13 @@ export class Session implements Member {
       // Acknowledge a SyncStep2 even if it depends on missing edits. It contains everything that the client has, so
       // asking the client again would not help.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
-      else if (outcome.type !== "refused") this.onStored(outcome);
+      else if (outcome.type !== "refused") this.onOutcome(outcome);
       else if (this.suspension) this.suspension.refused.push({ update, isUpdate });
       else this.refuse(update, outcome.reason);
     });
   }
 
-  private onStored(outcome: Unrefused): void {
+  private onOutcome(outcome: StoreOutcome): void {
     if (outcome.type !== "stored") this.end();
     switch (outcome.type) {
       case "stored":
@@ -382,13 +382,13 @@ export class Session implements Member {
     if (isFirst) this.client = first!.client;
     const own = this.client === undefined ? {} : { own: this.client };
     const merging = { owner: this, ...own, nowMs: options.clock.now() };
-    const changed = room.presence.apply(states, merging);
-    room.show(changed);
+    const changed = room.awareness.apply(states, merging);
+    room.queueAwareness(changed);
     // Forward a client's first awareness state even if we ignored it, because it tells the other nodes that the client
     // has reconnected.
-    const shown = isFirst && changed.length === 0 ? [first!.client] : changed;
-    if (shown.length > 0) options.onShown(shown, isFirst);
-    if (isReturn) room.refresh();
+    const forwarded = isFirst && changed.length === 0 ? [first!.client] : changed;
+    if (forwarded.length > 0) options.onAwarenessChanged(forwarded, isFirst);
+    if (isReturn) room.renewAll();
     // Other clients ignore a state with clock 0, so make this client send it again with a higher clock.
     // The same goes for a client that returns under its old id with a clock that we have seen before.
     if (isFirst && (first!.clock === 0 || changed.length === 0)) room.renew(this);

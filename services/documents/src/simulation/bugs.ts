@@ -38,7 +38,7 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["acceptance"],
     ...SEARCH,
     inGateway({ editing }) {
-      editing.refusalOf = (bytes) =>
+      editing.quotaFault = (bytes) =>
         bytes > Number(Reflect.get(editing["log"], "partBytes")) ? { type: "invalid", reason: "too large" } : undefined;
     },
   },

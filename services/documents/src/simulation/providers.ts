@@ -2,20 +2,20 @@
 
 import type { Doc } from "@quorate/crdt/document";
 
-import { Exchange } from "../client/exchange.ts";
+import { SyncProtocol } from "../client/sync-protocol.ts";
 import { AUTH, authMessage, SYNC, syncMessage } from "../wire/messages.ts";
 
 export const PROVIDERS = ["quorate", "hocuspocus", "y-websocket"] as const;
 export type ProviderName = (typeof PROVIDERS)[number];
 
-export interface Provider extends Pick<Exchange, "isAnswered" | "begin" | "sendEdit" | "onSync" | "onAnswer"> {
+export interface Provider extends Pick<SyncProtocol, "isAnswered" | "begin" | "sendEdit" | "onSync" | "onAnswer"> {
   deferEdit(update: Uint8Array): void;
 }
 
 type Send = (message: Uint8Array) => void;
 
 export function providerOf(name: ProviderName, doc: Doc, send: Send, partBytes: number): Provider {
-  if (name === "quorate") return new Exchange(doc, send, partBytes);
+  if (name === "quorate") return new SyncProtocol(doc, send, partBytes);
   return new YjsProvider(doc, send, name === "hocuspocus");
 }
 

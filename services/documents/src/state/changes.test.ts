@@ -50,7 +50,7 @@ test("a receipt confirms only the changes and users up to its version", () => {
   assert.deepEqual([pending(), store.changes.bytes], [undefined, 0]);
 });
 
-test("first content has no effect on a document that exists or was deleted", () => {
+test("a load has no effect on a document that exists or was deleted", () => {
   const { store, apply, edit } = newStore();
   edit("", { load: { type: "row", unloads: 0 } });
   edit("", { load: { type: "row", unloads: 0 } });

@@ -90,8 +90,8 @@ export type Overwrite =
    */
   | { readonly type: "deleteDamaged"; readonly name: string };
 
-/** The commands that can bring a context for the hooks with them. */
-export type Awaitable =
+/** The commands that an `awaited` command can wrap, in order to give the hooks a context. */
+export type AwaitedCommand =
   | Overwrite
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
   | ({ readonly type: "restore" } & Restore);
@@ -123,14 +123,14 @@ export type DocumentCommand =
   | { readonly type: "renewContext"; readonly document: string; readonly user: string; readonly context: string }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
-  | Awaitable
+  | AwaitedCommand
   /** Executes a command, and has the `change` hook called at once, with this context. The caller may wait for that. */
-  | { readonly type: "awaited"; readonly command: Awaitable; readonly context?: string | undefined }
+  | { readonly type: "awaited"; readonly command: AwaitedCommand; readonly context?: string | undefined }
   /**
    * Unloads a document, so that it is loaded again at its next use. It has no effect if the document has undelivered
    * changes or a labelled version.
    */
-  | { readonly type: "drop"; readonly name: string }
+  | { readonly type: "unload"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
   /** Removes the version that this time identifies. */
@@ -143,7 +143,7 @@ const author = option(struct<Author>({ user: text, epoch: uint, context: option(
 const unloads = { unloads: uint } as const;
 const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads] }));
 
-const AWAITABLE = {
+const AWAITED_COMMANDS = {
   delete: [2, { name: text }],
   deleteDamaged: [10, { name: text }],
   replace: [18, { name: text, restores: uint, update: bytes }],
@@ -151,7 +151,7 @@ const AWAITABLE = {
 } as const;
 
 const COMMANDS = {
-  ...AWAITABLE,
+  ...AWAITED_COMMANDS,
   edit: [1, edit],
   keep: [3, { name: text, label: text }],
   removeVersion: [22, { name: text, versionMs: uint }],
@@ -162,8 +162,8 @@ const COMMANDS = {
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
   write: [21, { ...edit, author, restores: uint }],
-  drop: [16, { name: text }],
-  awaited: [19, { command: union<Awaitable>(AWAITABLE), context: option(text) }],
+  unload: [16, { name: text }],
+  awaited: [19, { command: union<AwaitedCommand>(AWAITED_COMMANDS), context: option(text) }],
 } as const;
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);

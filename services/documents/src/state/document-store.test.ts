@@ -281,7 +281,7 @@ test("a log with edits of many documents opens only a part of them at a time", (
   }
 });
 
-test("open documents count by their structure, and one that could not be opened has no room", () => {
+test("an open document's memory is estimated from its structure, and an edit that would exceed the limit is refused", () => {
   const maps = (count: number): Uint8Array => {
     const doc = new Y.Doc();
     const entries = Array.from({ length: 10 }, (_, key): [string, number] => [`${key}`, key]);
@@ -292,7 +292,7 @@ test("open documents count by their structure, and one that could not be opened 
   const store = new DocumentStore(1_000_000);
   const update = maps(100);
   for (const name of ["a", "b", "c"]) {
-    assert.equal(store.lackOfRoom(name, update, 0), "");
+    assert.equal(store.sizeFault(name, update, 0), "");
     const command = { type: "edit", name, schema: 0, isFirst: false, update } as const;
     store.apply(encode(commandCodec, command), { timeMs: 1 });
   }
@@ -300,9 +300,9 @@ test("open documents count by their structure, and one that could not be opened 
     [...store.documents.values()].map(({ isOpen }) => isOpen),
     [false, false, true],
   );
-  assert.match(store.lackOfRoom("c", maps(100), 0), /split it/);
-  assert.equal(store.lackOfRoom("c", update, 0), "", "a copy adds nothing");
-  assert.match(store.lackOfRoom("d", maps(300), 0), /split it/);
+  assert.match(store.sizeFault("c", maps(100), 0), /split it/);
+  assert.equal(store.sizeFault("c", update, 0), "", "a copy adds nothing");
+  assert.match(store.sizeFault("d", maps(300), 0), /split it/);
 });
 
 test("a replica that starts from a snapshot refuses the same restores", () => {

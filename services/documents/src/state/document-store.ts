@@ -25,7 +25,7 @@ import { DELETED } from "../wire/messages.ts";
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes, type Receipt } from "./changes.ts";
 import {
-  type Awaitable,
+  type AwaitedCommand,
   commandCodec,
   type DocumentCommand,
   type DocumentResult,
@@ -171,7 +171,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /** Whether a document can be unloaded without losing an undelivered change, a labelled version or its deletion. */
-  mayDrop(name: string): boolean {
+  mayUnload(name: string): boolean {
     if (!this.isLoaded(name) || this.isDeleted(name) || this.changes.pending.has(name)) return false;
     return this.documents.get(name)!.versions.every(({ label }) => label === "");
   }
@@ -205,8 +205,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    * Returns why this node could not store or open the document after an update, or "" if it could.
    * @throws DocumentError if the update is invalid, or ValueLost.
    */
-  lackOfRoom(name: string, update: Uint8Array, nowMs: number): string {
-    const [reason, document] = [this.estimatedLack(name, update), this.documents.get(name)];
+  sizeFault(name: string, update: Uint8Array, nowMs: number): string {
+    const [reason, document] = [this.estimatedSizeFault(name, update), this.documents.get(name)];
     if (reason === "" || document === undefined || document.isStored) return reason;
     if (nowMs < document.nextMeasureMs) return reason;
     // The estimate counts every update since the document was stored, even if its content has been deleted again. Storing it gives
@@ -214,10 +214,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const estimate = document.bytes;
     this.store(document);
     if (estimate - document.bytes < MEASURE_GAIN * estimate) document.nextMeasureMs = nowMs + MEASURE_MS;
-    return this.estimatedLack(name, update);
+    return this.estimatedSizeFault(name, update);
   }
 
-  private estimatedLack(name: string, update: Uint8Array): string {
+  private estimatedSizeFault(name: string, update: Uint8Array): string {
     const { size = 0, bytes = 0 } = this.documents.get(name) ?? {};
     if (size + update.length > this.documentBytes) return TOO_LARGE;
     if (bytes + update.length > this.documentBytes) return TOO_MANY_VERSIONS;
@@ -395,7 +395,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  private awaited(command: Awaitable, context: string | undefined, timeMs: number): EditResult {
+  private awaited(command: AwaitedCommand, context: string | undefined, timeMs: number): EditResult {
     const { name } = command;
     const result = this.change(command, timeMs);
     if (result.type === "refused") return result;
@@ -421,7 +421,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
-    if (command.type === "drop") return this.drop(command.name, timeMs);
+    if (command.type === "unload") return this.unload(command.name, timeMs);
     if (command.type === "replace" || command.type === "write") return this.replace(command, timeMs);
     const document = this.documents.get(command.name);
     if (document?.isUnloaded === true) return UNLOADED;
@@ -452,8 +452,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  private drop(name: string, timeMs: number): EditResult {
-    if (!this.mayDrop(name)) return DONE;
+  private unload(name: string, timeMs: number): EditResult {
+    if (!this.mayUnload(name)) return DONE;
     const document = this.documents.get(name)!;
     this.capture(document);
     this.opened.open(document);

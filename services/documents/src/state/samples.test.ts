@@ -3,10 +3,10 @@
 import { testSamples } from "@quorate/testkit/samples";
 
 import { envelopeCodec } from "../log/table-peers.ts";
-import { presenceCodec } from "../rooms/presence-link.ts";
+import { peerMessageCodec } from "../rooms/peer-link.ts";
 import { commandCodec, resultCodec } from "./commands.ts";
 
 testSamples("commands of documents", commandCodec);
 testSamples("results of documents", resultCodec);
-testSamples("messages between nodes with documents", presenceCodec);
+testSamples("messages between nodes with documents", peerMessageCodec);
 testSamples("messages between instances with documents", envelopeCodec);

@@ -27,9 +27,9 @@ test("versions that fill a document are named as the cause, and removing any of 
     }
     const document = store.documents.get("a")!;
     const [update, { versions }] = [paste(4), document];
-    assert.match(store.lackOfRoom("a", update, 0), /removeVersion/);
+    assert.match(store.sizeFault("a", update, 0), /removeVersion/);
     for (const at of removed) apply({ type: "removeVersion", name: "a", versionMs: versions[at]!.timeMs });
-    assert.equal(store.lackOfRoom("a", update, 0), "", `without ${removed.join()}`);
+    assert.equal(store.sizeFault("a", update, 0), "", `without ${removed.join()}`);
     store.close(document);
     assert.equal(store.values.count, 1 + 3 - removed.length);
     for (const version of document.versions) {
@@ -108,12 +108,12 @@ test("content that was replaced takes no room, and a full document is not measur
   const picture = () => Uint8Array.from({ length: 10_000 }, () => random.below(256));
   for (const key of `${"a".repeat(30)}bcd`) {
     pictures.set(key, picture());
-    assert.equal(store.lackOfRoom("a", Y.encodeStateAsUpdate(editor, store.read("a").stateVector()), 0), "");
+    assert.equal(store.sizeFault("a", Y.encodeStateAsUpdate(editor, store.read("a").stateVector()), 0), "");
     send();
   }
   const other = new Y.Doc();
   other.getMap("pictures").set("e", picture());
-  const lackAt = (nowMs: number) => store.lackOfRoom("a", Y.encodeStateAsUpdate(other), nowMs);
+  const lackAt = (nowMs: number) => store.sizeFault("a", Y.encodeStateAsUpdate(other), nowMs);
   assert.match(lackAt(20_000), /split it/);
   const { appendedBytes } = store.values;
   for (let nowMs = 20_000; nowMs < 30_000; nowMs += 1000) {

@@ -37,9 +37,9 @@ async function start(t: TestContext, hooks: Hooks, options: ServiceOptions = {})
   const settings = { documentsChangeMs: 1, ...options };
   const { url, documents, server } = await startDocuments(t, { hooks, ...settings });
   const content = new DocumentContent(server.trusted(undefined));
-  const dropped = () => until(() => !documents.isLoaded("page"));
+  const unloaded = () => until(() => !documents.isLoaded("page"));
   const stored = () => until(() => documents.changes.pending.size === 0);
-  return { url, documents, administration: server.administration, content, dropped, stored };
+  return { url, documents, administration: server.administration, content, unloaded, stored };
 }
 
 function docOf(update: Uint8Array): Y.Doc {
@@ -71,25 +71,25 @@ function mergedRow(): Uint8Array {
   return Y.mergeUpdates([deleter, typist].map((doc) => Y.encodeStateAsUpdate(doc)));
 }
 
-test("an offline edit survives when its document is dropped and loaded from a merged row", async (t) => {
+test("an offline edit survives when its document is unloaded and loaded from a merged row", async (t) => {
   const table = new Table();
   table.rows.set("page", mergedRow());
-  const { content, dropped } = await start(t, table.hooks, { documentsUnloadMs: 1 });
+  const { content, unloaded } = await start(t, table.hooks, { documentsUnloadMs: 1 });
   const offline = docOf((await content.read("page"))!);
   paragraphOf(offline, 0).insert(3, " offline");
-  await dropped();
+  await unloaded();
   await content.apply("page", Y.encodeStateAsUpdate(offline));
   await until(() => table.changes > 0);
   assert.equal(table.text("page"), "one offline\ntwo");
 });
 
-test("instances that read, drop and read a merged row again do not change it", async (t) => {
+test("instances that read, unload and read a merged row again do not change it", async (t) => {
   const table = new Table();
   table.rows.set("page", mergedRow());
   const reading = [1, 2].map(async () => {
-    const { content, dropped, stored } = await start(t, table.hooks, { documentsUnloadMs: 1 });
+    const { content, unloaded, stored } = await start(t, table.hooks, { documentsUnloadMs: 1 });
     await content.text("page");
-    await dropped();
+    await unloaded();
     assert.equal(await content.text("page"), "one\ntwo");
     await stored();
   });
@@ -97,7 +97,7 @@ test("instances that read, drop and read a merged row again do not change it", a
   assert.equal(table.changes, 0);
 });
 
-test("a deleted document is not dropped, so its template is not loaded again", async (t) => {
+test("a deleted document is not unloaded, so its template is not loaded again", async (t) => {
   const page = pageOf("template");
   const { content, administration, documents } = await start(
     t,
@@ -124,7 +124,7 @@ test("a loaded document is replaced and deleted without a call of load", async (
 test("a replacement for which the node has no memory is refused", async (t) => {
   const { administration, content, documents } = await start(t, {});
   await content.apply("page", pageOf("old"));
-  t.mock.method(documents, "lackOfRoom", () => "no room");
+  t.mock.method(documents, "sizeFault", () => "no room");
   assert.deepEqual(await administration.replace("page", pageOf("new")), { type: "refused", reason: "no room" });
   assert.equal(await content.text("page"), "old");
 });

@@ -24,16 +24,16 @@ export interface LoadingOptions extends Pick<HookCallsOptions, "onHookFailure"> 
  * - `unavailable`: this node cannot serve the document, but another node may.
  * - `damaged`: no member has a good copy of the document.
  */
-export interface Hindrance {
+export interface LoadFailure {
   readonly type: "failed" | "unavailable" | "damaged";
   readonly reason: string;
   /** The hook's error. Operators get it and clients do not, because it may reveal how the application works. */
   readonly cause?: string;
 }
 
-export type OnLoaded = (hindrance: Hindrance | undefined) => void;
+export type OnLoaded = (failure: LoadFailure | undefined) => void;
 
-const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
+const NOT_LOADED: LoadFailure = { type: "failed", reason: "the document could not be loaded" };
 /** An update without structs and without deletions. */
 const NO_CONTENT = Uint8Array.of(0, 0);
 
@@ -84,14 +84,14 @@ export class Loading {
     const all = [reply];
     this.running.set(name, all);
     const unloads = documents.unloadsOf(name);
-    const end: OnLoaded = (hindrance) => {
+    const end: OnLoaded = (failure) => {
       this.running.delete(name);
       // If the document was unloaded while the hook ran, the hook may have returned a row without the latest edits. The
       // store has ignored that result, so call the hook again.
-      const isOutdated = hindrance === undefined && documents.documents.get(name)?.isUnloaded === true;
+      const isOutdated = failure === undefined && documents.documents.get(name)?.isUnloaded === true;
       for (const each of all.splice(0)) {
         if (isOutdated) this.read(name, context, each);
-        else each(hindrance);
+        else each(failure);
       }
     };
     const fail = (reason: string): void => {
@@ -125,6 +125,6 @@ export class Loading {
   }
 }
 
-export function unreached(log: DocumentLog): Hindrance {
+export function unreached(log: DocumentLog): LoadFailure {
   return { type: "unavailable", reason: log.unreachable };
 }

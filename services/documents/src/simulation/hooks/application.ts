@@ -15,7 +15,7 @@ import type { Down, Up } from "../link-channel.ts";
 import { letterOf } from "../notes.ts";
 
 export type Host = GatewayHost<DocumentStore>;
-export type Request = Up | Revoke | { readonly type: "drop"; readonly name: string };
+export type Request = Up | Revoke | { readonly type: "unload"; readonly name: string };
 export type Revoke = Extract<DocumentCommand, { type: "revoke" | "revokeDocument" }>;
 export type Run = ServiceRun<DocumentStore, Request, Down>;
 
@@ -28,7 +28,7 @@ export const GUARANTEES: readonly Guarantee[] = [
   { name: "revocation", sentence: "an edit that a user makes after a revocation is not stored" },
   { name: "recheck", sentence: "a client that is checked again and keeps its access loses no edit" },
   { name: "context", sentence: "`load` gets a user's context, and `change` that of the last editor" },
-  { name: "reload", sentence: "a document that was dropped and loaded again has all of its stored edits" },
+  { name: "reload", sentence: "a document that was unloaded and loaded again has all of its stored edits" },
 ];
 
 const DENIED: Permission = { type: "denied", reason: "banned" };
@@ -95,11 +95,11 @@ export class Application {
     return this.received.has(name);
   }
 
-  /** Checks that a reloaded document still has every letter of `dropped`, which was its text when it was unloaded. */
-  checkReloaded(name: string, doc: Doc, dropped: string): void {
+  /** Checks that a reloaded document still has every letter of `before`, which was its text when it was unloaded. */
+  checkReloaded(name: string, doc: Doc, before: string): void {
     const text = textOf(doc);
     this.run.mark("reloaded");
-    for (const letter of dropped) if (!text.includes(letter)) this.run.violated("reload", `${name} has lost ${letter}`);
+    for (const letter of before) if (!text.includes(letter)) this.run.violated("reload", `${name} has lost ${letter}`);
   }
 
   nextLetter(user: string, document: string): string {

@@ -46,12 +46,12 @@ export const BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    name: "drops-undelivered-changes",
-    sentence: "a document is dropped only when the application has all of its changes",
+    name: "unloads-undelivered-changes",
+    sentence: "a document is unloaded only when the application has all of its changes",
     breaks: ["reload"],
     ...SEARCH,
     inStore(store) {
-      store.mayDrop = (name) => store.isLoaded(name);
+      store.mayUnload = (name) => store.isLoaded(name);
     },
   },
   {

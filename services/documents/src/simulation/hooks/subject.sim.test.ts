@@ -6,7 +6,7 @@ testService(subject, 20, {
   "only-gateways-revoke": 9,
   "receipt-confirms-later-edits": 9,
   "failed-load-is-empty": 5,
-  "drops-undelivered-changes": 20,
+  "unloads-undelivered-changes": 20,
   "new-leader-skips-pending": 2,
 });
 testDamagedValues(subject, 3);

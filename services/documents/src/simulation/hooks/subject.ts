@@ -23,7 +23,7 @@ export const subject: Subject = serviceSubject({
   guarantees: GUARANTEES,
   marks: [
     { name: "delivered-again", text: "a change is delivered twice" },
-    { name: "reloaded", text: "a dropped document is loaded again" },
+    { name: "reloaded", text: "an unloaded document is loaded again" },
     { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,

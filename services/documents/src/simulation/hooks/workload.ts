@@ -1,6 +1,6 @@
 /**
  * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
- * application's hooks fail, and it bans users and locks documents. Delivered documents are dropped and loaded again.
+ * application's hooks fail, and it bans users and locks documents. Delivered documents are unloaded and loaded again.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -48,14 +48,14 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     const gateway = simulatedGateway(host, run, { ...application.hooks(host), changeMs: CHANGE_MS });
     this.bug?.inGateway?.(gateway);
     const { onUpdate, onUnload } = machine;
-    /** The letters of each document after its last update on this node, and the documents that were dropped since. */
-    const [letters, dropped] = [new Map<string, string>(), new Set<string>()];
+    /** The letters of each document after its last update on this node, and the documents that were unloaded since. */
+    const [letters, unloaded] = [new Map<string, string>(), new Set<string>()];
     machine.onUnload = (name) => {
-      dropped.add(name);
+      unloaded.add(name);
       onUnload(name);
     };
     machine.onUpdate = (name, update) => {
-      if (dropped.delete(name)) application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
+      if (unloaded.delete(name)) application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
       letters.set(name, textOf(machine.read(name)));
       application.checkTemplate(name, machine.read(name));
       application.checkRevoked(name, machine.read(name));
@@ -68,7 +68,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
         onMessage: (up) => {
           if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
           else if (up.type === "revoke" || up.type === "revokeDocument") this.revoke(gateway, up);
-          else if (up.type === "drop") gateway.log.execute(up, () => {});
+          else if (up.type === "unload") gateway.log.execute(up, () => {});
         },
         onClose: () => handler.onClose(),
       };
@@ -87,7 +87,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     else if (choice === 6) application.downUntilMs = run.now + random.below(OUTAGE_MS);
     else if (choice === 7) this.ban(node);
     else if (choice < 11) this.recheck(node, choice === 8);
-    else if (choice < 14) this.dropAndVisit(node, `page ${this.newest - random.below(3)}`);
+    else if (choice < 14) this.unloadAndVisit(node, `page ${this.newest - random.below(3)}`);
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
   }
 
@@ -121,10 +121,10 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     return `user ${this.application.banned.size + index}`;
   }
 
-  /** Asks to drop a document even if it is open or has undelivered changes, while a visitor opens it again. */
-  private dropAndVisit(node: NodeId, name: string): void {
+  /** Asks to unload a document even if it is open or has undelivered changes, while a visitor opens it again. */
+  private unloadAndVisit(node: NodeId, name: string): void {
     if (!this.application.hasRow(name)) return;
-    this.request(node, { type: "drop", name });
+    this.request(node, { type: "unload", name });
     this.visit(node, 0, name);
   }
 

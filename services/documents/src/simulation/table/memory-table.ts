@@ -6,7 +6,7 @@ import {
   type FetchAnswer,
   type FetchRequest,
   INSTANCE_MS,
-  type News,
+  type UnseenState,
   type SaveRequest,
   type Snapshot,
   type TableAnswer,
@@ -32,7 +32,7 @@ interface Rows {
  * How long entries stay in the log. This is far shorter than in production, so that paused instances miss some entries.
  */
 const TRIM_MS = 700;
-/** The answer to a write has no news if those have more entries than this. */
+/** The answer to a write leaves out the unseen state if that has more entries than this. */
 const SHORT_ENTRIES = 3;
 const PAGE_DOCUMENTS = 2;
 /**
@@ -70,12 +70,12 @@ export class MemoryTable {
 
   exchange(request: TableRequest, timeMs: number): TableAnswer {
     const { write, epoch } = request;
-    if (write === undefined) return { writtenAfter: undefined, news: this.news(request, timeMs) };
+    if (write === undefined) return { writtenAfter: undefined, unseen: this.unseen(request, timeMs) };
     const isRevoked = this.rows.revocations.some((each) => each.epoch > epoch && write.unrevoked.includes(each.name));
     const writtenAfter = this.isNear(request) && !isRevoked ? this.rows.position : undefined;
     if (writtenAfter !== undefined) this.write(request, write, timeMs);
-    const news = this.news(request, timeMs);
-    return { writtenAfter, news: news.isReset || news.entries.length > SHORT_ENTRIES ? undefined : news };
+    const unseen = this.unseen(request, timeMs);
+    return { writtenAfter, unseen: unseen.isReset || unseen.entries.length > SHORT_ENTRIES ? undefined : unseen };
   }
 
   /** Returns undefined if the request's era has ended. */
@@ -130,7 +130,7 @@ export class MemoryTable {
     return this.rows.snapshots.get(name)?.position ?? 0;
   }
 
-  private news(request: TableRequest, timeMs: number): News {
+  private unseen(request: TableRequest, timeMs: number): UnseenState {
     const [{ position, log, snapshots, revocations }, { backlogAfter }] = [this.rows, request];
     const isReset = !this.isNear(request);
     const backlog = (after: string): readonly string[] => {

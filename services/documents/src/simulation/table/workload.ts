@@ -56,7 +56,7 @@ interface Instance {
   readonly gateway: DocumentGateway;
 }
 
-const LIMITS = { unusedMs: 300, quietMs: 1500, tailBytes: 500, crowdedBytes: 1 << 20 };
+const LIMITS = { unusedMs: 300, quietMs: 1500, tailBytes: 500, memoryLimitBytes: 1 << 20 };
 /** The longest network delay of an ordinary request to the database, or of its answer. */
 const TRAVEL_MS = 30;
 /** A write that seemed to fail, because its answer never came, may still commit up to this much later. */
@@ -200,7 +200,7 @@ export class TableWorkload implements ServiceWorkload<DocumentStore, Request, ne
   private edit(instance: Instance, name: string): void {
     const [{ host, store, log, gateway }, { run, table }] = [instance, this];
     const [{ era }, { position }] = [table, table.rows];
-    gateway.admission.admit(name, { token: `${this.user}`, headers: {}, parameters: {} }, (admitted) => {
+    gateway.opener.open(name, { token: `${this.user}`, headers: {}, parameters: {} }, (admitted) => {
       if (admitted.type !== "granted") return;
       if (era === table.era && (log["era"] !== era || log["position"] < position)) {
         run.violated("fresh-reads", `${host.node} has opened ${name} without the latest commits`);

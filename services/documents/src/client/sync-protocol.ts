@@ -11,7 +11,7 @@ import type { DocumentReplica } from "./replica.ts";
 /** An update longer than this is sent in parts, because a node limits the length of a message. */
 const PART_BYTES = 4 << 20;
 
-export class Exchange {
+export class SyncProtocol {
   private readonly doc: DocumentReplica;
   private readonly send: (message: Uint8Array) => void;
   private readonly partBytes: number;

@@ -9,26 +9,26 @@ import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
 import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type Author, IRREVOCABLE } from "../state/revocations.ts";
-import { type Hindrance, type Loading, type OnLoaded, unreached } from "../storage/loading.ts";
+import { type LoadFailure, type Loading, type OnLoaded, unreached } from "../storage/loading.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
 import type { DocumentLog } from "../log/log.ts";
 
-export interface AdmissionOptions extends Pick<ChangeFeedOptions, "change"> {
+export interface DocumentOpenerOptions extends Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
   readonly authorize: HookCall<Credentials & { readonly document: string }, Permission>;
 }
 
-export type Admitted = Granted | Extract<Permission, { type: "denied" }> | Hindrance;
+export type OpenResult = Granted | Extract<Permission, { type: "denied" }> | LoadFailure;
 
-const NOT_AUTHENTICATED: Hindrance = { type: "failed", reason: "the access could not be checked" };
+const NOT_AUTHENTICATED: LoadFailure = { type: "failed", reason: "the access could not be checked" };
 
-export class Admission {
-  private readonly options: AdmissionOptions;
+export class DocumentOpener {
+  private readonly options: DocumentOpenerOptions;
   private readonly hooks: HookCalls;
   private readonly log: DocumentLog;
   private readonly loading: Loading;
 
-  constructor(options: AdmissionOptions, hooks: HookCalls, log: DocumentLog, loading: Loading) {
+  constructor(options: DocumentOpenerOptions, hooks: HookCalls, log: DocumentLog, loading: Loading) {
     this.options = options;
     this.hooks = hooks;
     this.log = log;
@@ -36,7 +36,7 @@ export class Admission {
   }
 
   /** Authenticates a client, then does what {@link load} does. */
-  admit(document: string, credentials: Credentials, reply: (admitted: Admitted) => void): void {
+  open(document: string, credentials: Credentials, reply: (result: OpenResult) => void): void {
     const { documents, authorize } = this.options;
     // Note the number of revocations (`epoch`) before asking the application, so that we notice if the user is revoked
     // while we wait.
@@ -47,13 +47,13 @@ export class Admission {
         return reply({ type: "denied", reason: "the token was revoked" });
       }
       const author = { ...this.authorOf(user, context), epoch };
-      if (documents.revocations.isRevoked(author, document)) return this.admit(document, credentials, reply);
+      if (documents.revocations.isRevoked(author, document)) return this.open(document, credentials, reply);
       if (permission.canWrite) this.renewContext(document, author);
       reply({ ...permission, author });
     };
     const onPermission = (permission: Permission): void => {
       if (permission.type === "denied") return reply(permission);
-      const onLoaded: OnLoaded = (hindrance) => (hindrance ? reply(hindrance) : grant(permission));
+      const onLoaded: OnLoaded = (failure) => (failure ? reply(failure) : grant(permission));
       this.load(document, onLoaded, permission.context);
     };
     // The values in `context` are masked in the hook's errors. Pass the credentials as the context here, because an
@@ -88,7 +88,7 @@ export class Admission {
 
   /**
    * Gives a user's undelivered edits the user's new context. Otherwise the `change` hook could be retried for ever with
-   * a token that has expired. A failure is ignored, because the user's next edit or admission renews the context too.
+   * a token that has expired. A failure is ignored, because the user's next edit or connection renews the context too.
    */
   private renewContext(document: string, { user, context }: Author): void {
     const { changes } = this.options.documents;

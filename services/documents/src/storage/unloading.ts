@@ -11,7 +11,7 @@ import type { DocumentLog } from "../log/log.ts";
 import type { Rooms, RoomsOptions } from "../rooms/rooms.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 
-export interface DroppingOptions extends Pick<RoomsOptions, "tell"> {
+export interface UnloadingOptions extends Pick<RoomsOptions, "tell"> {
   readonly documents: DocumentStore;
   readonly clock: Clock;
   /** Time without use after which a document is unloaded. Default: 0, which means never. */
@@ -20,28 +20,28 @@ export interface DroppingOptions extends Pick<RoomsOptions, "tell"> {
 
 /** Open documents are reported this many times within `unloadMs`, so that one lost report does no harm. */
 const REPORTS = 4;
-const LEAST_SWEEP_MS = 25;
-const MOST_SWEEP_MS = 5000;
+const MIN_SWEEP_MS = 25;
+const MAX_SWEEP_MS = 5000;
 /** Maximum number of names in one report. */
 const NAMES = 1000;
 
-export class Dropping {
+export class Unloading {
   /** Stops the timer. */
   readonly close: () => void;
-  private readonly options: DroppingOptions;
+  private readonly options: UnloadingOptions;
   private readonly log: DocumentLog;
   private readonly rooms: Rooms;
   /** When each loaded document was last known to be in use. Only the leader keeps track. */
   private usedMs = new Map<string, number>();
   private isLeading = false;
-  private isDropping = false;
+  private isUnloading = false;
 
-  constructor(options: DroppingOptions, log: DocumentLog, rooms: Rooms) {
+  constructor(options: UnloadingOptions, log: DocumentLog, rooms: Rooms) {
     const { clock, unloadMs = 0 } = options;
     this.options = options;
     this.log = log;
     this.rooms = rooms;
-    const sweepMs = Math.min(MOST_SWEEP_MS, Math.max(LEAST_SWEEP_MS, Math.ceil(unloadMs / REPORTS)));
+    const sweepMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, Math.ceil(unloadMs / REPORTS)));
     this.close = unloadMs > 0 ? clock.every(sweepMs, () => this.sweep()) : () => {};
   }
 
@@ -64,22 +64,22 @@ export class Dropping {
     const [nowMs, before] = [clock.now(), this.usedMs];
     this.usedMs = new Map();
     for (const { name } of documents.documents.values()) {
-      if (!documents.mayDrop(name)) continue;
+      if (!documents.mayUnload(name)) continue;
       this.usedMs.set(name, this.rooms.isOpen(name) ? nowMs : (before.get(name) ?? nowMs));
     }
-    if (!this.isDropping) this.dropNext([...this.usedMs.keys()]);
+    if (!this.isUnloading) this.unloadNext([...this.usedMs.keys()]);
   }
 
-  /** Drops one document at a time, so that edits never wait behind many of them. */
-  private dropNext(names: string[]): void {
+  /** Unloads one document at a time, so that edits never wait behind many of them. */
+  private unloadNext(names: string[]): void {
     const { clock, unloadMs = 0 } = this.options;
     // Wait for at least two reports, even if `unloadMs` is tiny.
-    const beforeMs = clock.now() - Math.max(unloadMs, 2 * LEAST_SWEEP_MS);
+    const beforeMs = clock.now() - Math.max(unloadMs, 2 * MIN_SWEEP_MS);
     const isIdle = (name: string): boolean => (this.usedMs.get(name) ?? Infinity) <= beforeMs;
     let name = names.pop();
     while (name !== undefined && !isIdle(name)) name = names.pop();
-    this.isDropping = name !== undefined;
+    this.isUnloading = name !== undefined;
     if (name === undefined) return;
-    this.log.execute({ type: "drop", name }, ({ type }) => this.dropNext(type === "done" ? names : []));
+    this.log.execute({ type: "unload", name }, ({ type }) => this.unloadNext(type === "done" ? names : []));
   }
 }

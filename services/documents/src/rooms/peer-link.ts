@@ -28,7 +28,7 @@ export interface Inquiry {
   readonly document: string;
 }
 
-export type PresenceMessage =
+export type PeerMessage =
   | Inquiry
   | { readonly type: "answer"; readonly id: number; readonly json: string }
   | {
@@ -44,7 +44,7 @@ export type PresenceMessage =
   | { readonly type: "open"; readonly documents: readonly string[] }
   | { readonly type: "stateless"; readonly document: string; readonly payload: string };
 
-export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
+export const peerMessageCodec: Codec<PeerMessage> = union<PeerMessage>({
   states: [1, { document: text, update: bytes, isFirst: bool }],
   ask: [2, { document: text }],
   stateless: [3, { document: text, payload: text }],
@@ -53,12 +53,12 @@ export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
   open: [10, { documents: list(text) }],
 });
 
-export type PresenceVocabulary = VocabularyOf<{
-  Message: PresenceMessage;
-  Request: { readonly to: readonly NodeId[]; readonly message: PresenceMessage };
+export type PeerVocabulary = VocabularyOf<{
+  Message: PeerMessage;
+  Request: { readonly to: readonly NodeId[]; readonly message: PeerMessage };
   Response: "done";
   Output:
-    | { readonly type: "received"; readonly from: NodeId; readonly message: PresenceMessage }
+    | { readonly type: "received"; readonly from: NodeId; readonly message: PeerMessage }
     | { readonly type: "gone"; readonly node: NodeId };
 }>;
 
@@ -66,22 +66,22 @@ export type PresenceVocabulary = VocabularyOf<{
 export interface Peers {
   all(): readonly NodeId[];
   /** Sends a message to some nodes; by default to all others. */
-  tell(message: PresenceMessage, to?: readonly NodeId[]): void;
+  tell(message: PeerMessage, to?: readonly NodeId[]): void;
   /** Called with each message, and when a node has gone. The server sets it. */
-  onOutput: (output: PresenceVocabulary["Output"]) => void;
+  onOutput: (output: PeerVocabulary["Output"]) => void;
 }
 
-type Ctx = Context<PresenceVocabulary>;
+type Ctx = Context<PeerVocabulary>;
 
-export class PresenceLink implements Process<PresenceVocabulary> {
+export class PeerLink implements Process<PeerVocabulary> {
   onStart(): void {}
 
-  onRequest(ctx: Ctx, id: RequestId, request: PresenceVocabulary["Request"]): void {
+  onRequest(ctx: Ctx, id: RequestId, request: PeerVocabulary["Request"]): void {
     for (const peer of request.to) ctx.sendEagerly(peer, request.message);
     ctx.replyEagerly(id, "done");
   }
 
-  onMessage(ctx: Ctx, from: NodeId, message: PresenceMessage): void {
+  onMessage(ctx: Ctx, from: NodeId, message: PeerMessage): void {
     ctx.outputEagerly({ type: "received", from, message });
   }
 

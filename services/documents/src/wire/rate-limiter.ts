@@ -11,7 +11,7 @@ const MESSAGE_BYTES = 4096;
  */
 const BURST_SECONDS = 10;
 
-export class Pace {
+export class RateLimiter {
   private readonly perSecond: number;
   /** How many messages the client has sent in excess of the rate. */
   private surplus = 0;

@@ -65,7 +65,7 @@ export function removalOf({ client, clock }: Pick<ClientState, "client" | "clock
   return encode(updateCodec, [{ client, clock, state: ABSENT }]);
 }
 
-export class Presence<Owner> {
+export class AwarenessStates<Owner> {
   private readonly entries = new Map<number, Entry<Owner>>();
   /** Number of clients that currently have a state. */
   count = 0;
