@@ -190,7 +190,7 @@ test("the log of changes does not keep more than its size of long keys that were
   assert.ok(server.encode(version).length < 100);
 });
 
-test("the sums of a garbage collection reach a replica that catches up, also from a restarted relay", () => {
+test("the counter sums that garbage collection has combined reach a replica that catches up, also from a restarted relay", () => {
   const author = new Replica(counter, "author");
   const [relay, client] = [new Replica(counter, "relay"), new Replica(counter, "client")];
   for (const by of [1, 2, 4]) {

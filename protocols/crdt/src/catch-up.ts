@@ -17,10 +17,10 @@ import { CausalContext } from "./causal/context.ts";
 import { pack, type PackedDot } from "./causal/dots.ts";
 import { type State, Touched } from "./causal/state.ts";
 import { type Key, Leaf, type Store } from "./causal/stores.ts";
-import { type Extract, type Incoming } from "./codec.ts";
+import { type Outgoing, type Incoming } from "./codec.ts";
 import { type AnyType } from "./types/type.ts";
 
-export function changesSince(type: AnyType, state: State, version: VersionVector): Extract {
+export function changesSince(type: AnyType, state: State, version: VersionVector): Outgoing {
   const after = version.meet(state.version);
   const known = new CausalContext();
   for (const [i, actor] of after.actors.entries()) {
@@ -37,12 +37,12 @@ export function changesSince(type: AnyType, state: State, version: VersionVector
   for (const { paths } of missed ?? []) touched.add(paths);
   // This call may come from within `mutate`, whose change is not in the log yet.
   touched.add(state.paths);
-  return { context, taken: state.taken.minus(known), written: state, after, touched };
+  return { context, merged: state.merged.minus(known), written: state, after, touched };
 }
 
 /** Logs a state or a delta that is about to be merged, so that this replica can pass it on to replicas that catch up. */
-export function recordMerge({ log }: State, { context, taken, unchanged, store: root }: Incoming): void {
-  const causes = taken.indexes().map((index) => pack(index, taken.highest(index)));
+export function recordMerge({ log }: State, { context, merged, unchanged, store: root }: Incoming): void {
+  const causes = merged.indexes().map((index) => pack(index, merged.highest(index)));
   if (context.size > LOG_SIZE / 2) return log.forget(causes);
   const removed: PackedDot[] = [];
   for (const index of context.indexes()) {

@@ -5,8 +5,8 @@
  *     written    ms and count: the latest time of a write
  *     actors     in ascending order; the rest refers to them by their position here. Each has its name, and its counter
  *                in the version that a replica needs to merge these bytes (`after`), which is usually 0
- *     taken      for each actor the ranges of merged dots after that counter, as distances and lengths
- *     context    1 if it equals `taken`; otherwise 0, and for each actor the ranges of the other observed dots
+ *     merged      for each actor the ranges of merged dots after that counter, as distances and lengths
+ *     context    1 if it equals `merged`; otherwise 0, and for each actor the ranges of the other observed dots
  *     schema     the type, with those fields that occur in the store (see `schema.ts`)
  *     store      a leaf: number of dots, and for each one actor, counter, item
  *                a node: twice the number of keys, plus 1 if it is complete, and for each one key and store
@@ -27,7 +27,7 @@ import { bool, MalformedInput, Reader, text, uint, Writer } from "@quorate/kerne
 
 import { CausalContext } from "./causal/context.ts";
 import { counterOf, indexOf, MAX_COUNTER, pack, type PackedDot } from "./causal/dots.ts";
-import { MAX_MS, type State, type Touched, type Written } from "./causal/state.ts";
+import { MAX_MS, type State, type Touched, type Timestamp } from "./causal/state.ts";
 import { isEmpty, type Key, Leaf, Node, type Store } from "./causal/stores.ts";
 import { CrdtError } from "./errors.ts";
 import { PositionReader, PositionWriter } from "./position-codec.ts";
@@ -50,28 +50,28 @@ export interface Incoming {
   /** All observed dots. */
   readonly context: CausalContext;
   /** The dots of the changes that this state or delta contains. */
-  readonly taken: CausalContext;
+  readonly merged: CausalContext;
   readonly store: Store;
   /** The dots in `store`, except those whose items were amended. */
   readonly unchanged: ReadonlySet<PackedDot>;
   /** The receiver's type, extended by the fields that only these bytes have. */
   readonly type: AnyType;
-  readonly written: Written;
+  readonly written: Timestamp;
   /** The version that a replica must have reached before it can merge this input. */
   readonly after: VersionVector;
 }
 
 /** The part of a state to encode: all of it, or a delta if `touched` is given. */
-export interface Extract {
+export interface Outgoing {
   readonly context: CausalContext;
-  readonly taken: CausalContext;
-  readonly written: Written;
+  readonly merged: CausalContext;
+  readonly written: Timestamp;
   readonly after: VersionVector;
   readonly touched: Touched | undefined;
 }
 
-export function write(type: AnyType, state: State, extract: Extract): Uint8Array {
-  const { context, taken, written, after, touched } = extract;
+export function write(type: AnyType, state: State, outgoing: Outgoing): Uint8Array {
+  const { context, merged, written, after, touched } = outgoing;
   const writer = new Writer();
   writer.byte(VERSION);
   uint.write(writer, written.ms);
@@ -87,11 +87,11 @@ export function write(type: AnyType, state: State, extract: Extract): Uint8Array
     actorCodec.write(writer, state.actors[index]!);
     uint.write(writer, starts[place]!);
   }
-  for (const [place, index] of indexes.entries()) writeRanges(writer, taken, index, starts[place]!);
-  const same = taken.includes(context);
+  for (const [place, index] of indexes.entries()) writeRanges(writer, merged, index, starts[place]!);
+  const same = merged.includes(context);
   bool.write(writer, same);
   if (!same) {
-    const others = context.minus(taken);
+    const others = context.minus(merged);
     for (const index of indexes) writeRanges(writer, others, index, 0);
   }
   // The schema precedes the store, but only writing the store shows which fields the schema has to describe. So the two
@@ -128,7 +128,7 @@ class StoreWriter {
   private readonly places: readonly number[];
   /** For a delta, the dots to write. If undefined, all dots are written. */
   private readonly only: CausalContext | undefined;
-  private readonly latest: Written;
+  private readonly latest: Timestamp;
   /** The actors in the encoded header. */
   private readonly actors: readonly Actor[];
   /** Created for the first position, because the deltas of most types have none. */
@@ -139,7 +139,7 @@ class StoreWriter {
     actors: readonly Actor[],
     places: readonly number[],
     only: CausalContext | undefined,
-    latest: Written,
+    latest: Timestamp,
   ) {
     this.latest = latest;
     this.writer = writer;
@@ -174,7 +174,7 @@ class StoreWriter {
     uint.write(this.writer, this.places[indexOf(dot)]!);
     uint.write(this.writer, counterOf(dot));
     const item = leaf.items[at];
-    if (type.dated) uint.write(this.writer, this.latest.ms - (item as Written).ms);
+    if (type.dated) uint.write(this.writer, this.latest.ms - (item as Timestamp).ms);
     type.item?.write(this.writer, item);
     if (type.positioned) this.writePosition((item as Positioned).place);
   }
@@ -277,13 +277,13 @@ function readAll(reader: Reader, known: AnyType, table: PositionTable, intern: I
     starts.push(uint.read(reader));
     if (starts[i]! > 0) required.push(actor);
   }
-  const taken = new CausalContext();
-  for (const [i, index] of indexes.entries()) readRanges(reader, taken, index, starts[i]!);
-  let context = taken;
+  const merged = new CausalContext();
+  for (const [i, index] of indexes.entries()) readRanges(reader, merged, index, starts[i]!);
+  let context = merged;
   if (!bool.read(reader)) {
     context = new CausalContext();
     for (const index of indexes) readRanges(reader, context, index, 0);
-    context.merge(taken);
+    context.merge(merged);
   }
   const { type, fields } = readSchema(reader, known);
   const stores = new StoreReader(reader, new PositionReader(reader, actors, table), indexes, context, written);
@@ -294,7 +294,7 @@ function readAll(reader: Reader, known: AnyType, table: PositionTable, intern: I
     required,
     starts.filter((start) => start > 0),
   );
-  return { context, taken, store, unchanged: stores.seen, type, written, after };
+  return { context, merged, store, unchanged: stores.seen, type, written, after };
 }
 
 function readRanges(reader: Reader, context: CausalContext, index: number, start: number): void {
@@ -319,7 +319,7 @@ class StoreReader {
   private readonly indexes: readonly number[];
   private readonly context: CausalContext;
   /** The latest write time according to the header. A write with a later time makes the input malformed. */
-  private readonly latest: Written;
+  private readonly latest: Timestamp;
   readonly seen = new Set<PackedDot>();
   readonly amended: PackedDot[] = [];
 
@@ -328,7 +328,7 @@ class StoreReader {
     positions: PositionReader,
     indexes: readonly number[],
     context: CausalContext,
-    latest: Written,
+    latest: Timestamp,
   ) {
     this.latest = latest;
     this.reader = reader;
@@ -359,7 +359,7 @@ class StoreReader {
       this.seen.add(dot);
       const distance = type.dated ? uint.read(reader) : 0;
       const item = type.item?.read(reader);
-      if (type.dated) this.restoreDate(item as Written, distance);
+      if (type.dated) this.restoreDate(item as Timestamp, distance);
       if (type.positioned) this.restorePlace(item as Positioned);
       if (type.isAmended?.(item) === true) this.amended.push(dot);
       leaf.insert(dot, item);

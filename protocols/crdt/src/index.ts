@@ -1,6 +1,6 @@
 export { LIMITS, type Limits, Replica } from "./replica.ts";
 export { applyChanges, type ValueChange } from "./observe/changes.ts";
-export { type ChangeListener, type Connection } from "./observe/audience.ts";
+export { type ChangeListener, type Connection } from "./observe/notifier.ts";
 export { type Crdt } from "./crdt.ts";
 export { CrdtError, type CrdtErrorCode } from "./errors.ts";
 export { counter, growCounter, upDownCounter } from "./types/counter.ts";

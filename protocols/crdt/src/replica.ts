@@ -14,7 +14,7 @@
 import { type Actor, VersionVector } from "@quorate/clocks";
 import { checkFunction, checkWholeNumber, refuseOptions, shownValue, withDefaults } from "@quorate/kernel";
 
-import { type CausalContext, CausalContext as Context } from "./causal/context.ts";
+import { CausalContext } from "./causal/context.ts";
 import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
@@ -23,7 +23,7 @@ import { changesSince, deferSearch, recordMerge } from "./catch-up.ts";
 import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
-import { Audience, type ChangeListener, type Connection, type UpdateListener } from "./observe/audience.ts";
+import { Notifier, type ChangeListener, type Connection, type UpdateListener } from "./observe/notifier.ts";
 import { checkActor } from "./values.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
@@ -70,7 +70,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   private readonly limits: Limits;
   private readonly state: State;
   /** The listeners and connections. It is created when the first one is added. */
-  private audience: Audience | undefined = undefined;
+  private notifier: Notifier | undefined = undefined;
 
   /**
    * Creates an empty replica.
@@ -110,7 +110,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    const removed = new Context();
+    const removed = new CausalContext();
     for (const [i, bytes] of [saved].flat().entries()) {
       const incoming = replica.read(bytes);
       replica.checkReached(incoming.after);
@@ -118,7 +118,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
       replica.take(incoming, i > 0 ? removed : undefined);
     }
     replica.purge(removed);
-    replica.state.markPublished();
+    replica.state.markSent();
     return replica;
   }
 
@@ -138,7 +138,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   get version(): VersionVector {
     // An unsent change may still be amended in place. But the caller may send this version to other replicas, which
     // would take the changes in it as final. So mark them all as sent.
-    this.state.markPublished();
+    this.state.markSent();
     return this.state.version;
   }
 
@@ -147,7 +147,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * ones.
    */
   get gaps(): number {
-    return Math.max(this.state.context.gaps, this.state.taken.gaps);
+    return Math.max(this.state.context.gaps, this.state.merged.gaps);
   }
 
   mutate(edit: (handle: Handle) => void, wallMs: number = 0): void {
@@ -155,7 +155,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     try {
       edit(this.root);
     } finally {
-      if (this.state.end()) this.audience?.edited();
+      if (this.state.end()) this.notifier?.edited();
     }
   }
 
@@ -165,7 +165,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    *   edit as it is made. Get the bytes from `onUpdate` instead, which can have any number of listeners.
    */
   delta(): Uint8Array | undefined {
-    if (this.audience?.takesDeltas === true) {
+    if (this.notifier?.takesDeltas === true) {
       throw new TypeError(
         "delta cannot be used together with onUpdate or sync; send the bytes from an onUpdate listener instead",
       );
@@ -175,16 +175,16 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   private takeDelta(): Uint8Array | undefined {
     const { state } = this;
-    const { touched, pending: context, made: taken, pendingWritten: written } = state;
+    const { touched, pending: context, added: merged, pendingTimestamp: written } = state;
     if (touched === undefined) return undefined;
     const after = state.pendingAfter;
-    const bytes = write(this.stored, state, { context, taken, written, after, touched });
+    const bytes = write(this.stored, state, { context, merged, written, after, touched });
     state.pendingAfter = VersionVector.empty;
-    state.pending = new Context();
-    state.made = new Context();
+    state.pending = new CausalContext();
+    state.added = new CausalContext();
     state.touched = undefined;
-    state.pendingWritten = { ms: 0, count: 0 };
-    state.markPublished();
+    state.pendingTimestamp = { ms: 0, count: 0 };
+    state.markSent();
     return bytes;
   }
 
@@ -199,14 +199,14 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    */
   encode(since?: VersionVector | { readonly [actor: string]: number }): Uint8Array {
     const { state, stored } = this;
-    state.markPublished();
+    state.markSent();
     if (since !== undefined) {
       const version = since instanceof VersionVector ? since : VersionVector.fromJSON(since);
       return write(stored, state, changesSince(stored, state, version));
     }
-    const { context, taken } = state;
+    const { context, merged } = state;
     const after = VersionVector.empty;
-    return write(stored, state, { context, taken, written: state, after, touched: undefined });
+    return write(stored, state, { context, merged, written: state, after, touched: undefined });
   }
 
   /**
@@ -221,13 +221,13 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
     if (bytes === undefined) return false;
     const updates: readonly Uint8Array[] = Array.isArray(bytes) ? bytes : [bytes];
-    const removed = updates.length > 1 ? new Context() : undefined;
+    const removed = updates.length > 1 ? new CausalContext() : undefined;
     const merged: Uint8Array[] = [];
     try {
       for (const update of updates) if (this.join(update, wallMs, removed)) merged.push(update);
     } finally {
       if (removed !== undefined) this.purge(removed);
-      if (merged.length > 0) this.audience?.merged(merged);
+      if (merged.length > 0) this.notifier?.merged(merged);
     }
     return merged.length > 0;
   }
@@ -245,7 +245,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   observe(listener: ChangeListener, ...more: never[]): () => void {
     refuseOptions(more, "to remove the listener, call the function that this call returns");
     checkFunction("listener", listener);
-    return this.openAudience().observe(listener);
+    return this.openNotifier().observe(listener);
   }
 
   /**
@@ -262,7 +262,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   onUpdate(listener: UpdateListener, ...more: never[]): () => void {
     refuseOptions(more, "to remove the listener, call the function that this call returns");
     checkFunction("listener", listener);
-    return this.openAudience().onUpdate(listener);
+    return this.openNotifier().onUpdate(listener);
   }
 
   /**
@@ -284,7 +284,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   sync(send: (message: Uint8Array<ArrayBuffer>) => void, ...more: never[]): Connection {
     refuseOptions(more, "to end the connection, call its close method");
     checkFunction("send", send);
-    return this.openAudience().connect(send);
+    return this.openNotifier().connect(send);
   }
 
   stable(frontier: VersionVector): number {
@@ -298,13 +298,13 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     };
     const { version } = state;
     this.begin(0);
-    const dropped = this.type.settle(this.cursor, stability);
+    const dropped = this.type.collect(this.cursor, stability);
     const edited = state.end();
     // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
     // that is behind may still need such a tombstone to hide an addition. So it may merge that delta only once it has
     // reached our version.
-    if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
-    if (edited) this.audience?.edited();
+    if (dropped > 0) state.pendingAfter = version.with(this.actor, state.added.lowest(0) - 1);
+    if (edited) this.notifier?.edited();
     return dropped;
   }
 
@@ -324,8 +324,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     return this.state.context.highest(0) > 0;
   }
 
-  private openAudience(): Audience {
-    return (this.audience ??= new Audience(this.type, this.state, {
+  private openNotifier(): Notifier {
+    return (this.notifier ??= new Notifier(this.type, this.state, {
       delta: () => this.takeDelta(),
       encode: (since) => this.encode(since),
       join: (bytes, wallMs) => this.join(bytes, wallMs),
@@ -338,7 +338,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     try {
       const incoming = this.read(bytes);
       // Every change has a dot, so a message without new dots has no new changes.
-      if (this.state.taken.includes(incoming.taken)) {
+      if (this.state.merged.includes(incoming.merged)) {
         this.state.uninternAfter(before);
         return false;
       }
@@ -364,14 +364,14 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   private take(incoming: Incoming, removed: CausalContext | undefined): void {
-    const { context, taken, store, type, written } = incoming;
+    const { context, merged, store, type, written } = incoming;
     const { state } = this;
     this.stored = type;
     recordMerge(state, incoming);
     if (removed !== undefined) deferSearch(incoming, removed);
     join(type, state.root, store, state.context, context);
     state.context.merge(context);
-    state.taken.merge(taken);
+    state.merged.merge(merged);
     state.witness(written);
   }
 
@@ -382,7 +382,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
   /** Validates everything before anything is merged. */
   private check(incoming: Incoming, wallMs: number | undefined): void {
-    const { context, taken, store, written, after } = incoming;
+    const { context, merged, store, written, after } = incoming;
     const { state, limits } = this;
     this.checkReached(after);
     if (context.highest(0) > state.context.upTo(0)) {
@@ -399,7 +399,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     if (wallMs !== undefined && written.ms - wallMs > limits.aheadMs) {
       throw new CrdtError("ahead", `a write is ${written.ms - wallMs} ms ahead of the wall clock`);
     }
-    if (exceeds(limits.gaps, state.context, context) || exceeds(limits.gaps, state.taken, taken)) {
+    if (exceeds(limits.gaps, state.context, context) || exceeds(limits.gaps, state.merged, merged)) {
       throw new CrdtError("gap", `more than ${limits.gaps} gaps; merge a full state first`);
     }
     checkSame(incoming.type, state.root, store);
@@ -425,7 +425,7 @@ function tooManyActors(limit: number): CrdtError {
 function exceeds(limit: number, seen: CausalContext, heard: CausalContext): boolean {
   // The union has at most as many gaps as both contexts together, and that sum is rarely near the limit.
   if (seen.gaps + heard.gaps <= limit) return false;
-  const both = new Context();
+  const both = new CausalContext();
   both.merge(seen);
   both.merge(heard);
   return both.gaps > limit;

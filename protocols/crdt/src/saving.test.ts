@@ -23,7 +23,7 @@ import {
   tree,
 } from "./index.ts";
 
-test("a list's 3,500th visit makes an edit of about the size of its tenth", () => {
+test("an edit of a list is about as large after 3,500 reloads as after ten", () => {
   const type = list(lww.string);
   let replica = new Replica(type, "9f2c41d07be3");
   const sizes = Array.from({ length: 3500 }, () => {
@@ -75,7 +75,7 @@ function editedBy(actors: number): Uint8Array {
   for (let i = 0; i < actors; i++) context.addRange(state.intern(String(i)), 1, 1);
   return write(counter, state, {
     context,
-    taken: context,
+    merged: context,
     written: state,
     after: VersionVector.empty,
     touched: undefined,

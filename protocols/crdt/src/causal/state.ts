@@ -4,8 +4,8 @@
  *
  * Every change has at least one dot, even if it only removes, so dots identify the changes that a replica has merged. A
  * delta can arrive before its predecessors, and can remove dots whose changes are still missing. That is why there are
- * two contexts. `context` holds all _observed_ dots and decides joins. `taken` holds the dots of _merged_ changes and
- * serves as the version: two replicas with equal `taken` have the same state.
+ * two contexts. `context` holds all _observed_ dots and decides joins. `merged` holds the dots of _merged_ changes and
+ * serves as the version: two replicas with equal `merged` have the same state.
  */
 
 import { type Actor, compareActors, COUNTS, type Dot, VersionVector } from "@quorate/clocks";
@@ -18,7 +18,7 @@ import { indexOf, INDEXES, MAX_COUNTER, pack, type PackedDot } from "./dots.ts";
 import { type Key, type Store } from "./stores.ts";
 
 /** Time of a write: milliseconds, and the count of a hybrid logical clock. Ties are broken by the greater actor. */
-export interface Written {
+export interface Timestamp {
   readonly ms: number;
   readonly count: number;
 }
@@ -83,7 +83,7 @@ export class State {
    * The dots of the changes that this replica has merged. A delta that arrives out of order can remove dots whose
    * changes are still missing. Such dots are in `context`, but not here.
    */
-  readonly taken: CausalContext = new CausalContext();
+  readonly merged: CausalContext = new CausalContext();
   readonly root: Store;
   /** The recent changes, for replicas that catch up by version. */
   readonly log: ChangeLog = new ChangeLog();
@@ -97,14 +97,14 @@ export class State {
   count = 0;
 
   /**
-   * The changes that will go into the next delta. `pending` has the dots added or removed since the last delta, `made`
+   * The changes that will go into the next delta. `pending` has the dots added or removed since the last delta, `added`
    * only the added ones, and `touched` the paths that changed.
    */
   pending: CausalContext = new CausalContext();
-  made: CausalContext = new CausalContext();
+  added: CausalContext = new CausalContext();
   touched: Touched | undefined = undefined;
   /** The latest time written since the last delta. */
-  pendingWritten: Written = { ms: 0, count: 0 };
+  pendingTimestamp: Timestamp = { ms: 0, count: 0 };
   /**
    * If garbage collection has removed anything since the last delta, this is the version that this replica had at the
    * time. Another replica may merge the next delta only once it has reached this version.
@@ -114,7 +114,7 @@ export class State {
    * The highest counter of this replica's own dots that may have been sent to others. The data attached to those dots
    * must not change any more.
    */
-  published = 0;
+  sentCounter = 0;
 
   /** The wall clock of the current change; `undefined` between changes. */
   private wallMs: number | undefined = undefined;
@@ -185,7 +185,7 @@ export class State {
     invariant(counter <= MAX_COUNTER, "an actor performs at most 2^37 operations");
     this.minted += 1;
     const dot = pack(0, counter);
-    for (const context of [this.context, this.taken, this.pending, this.made]) context.add(dot);
+    for (const context of [this.context, this.merged, this.pending, this.added]) context.add(dot);
     return dot;
   }
 
@@ -203,17 +203,17 @@ export class State {
    * values that it has seen, so its time only has to order it among concurrent writes. The hybrid logical clock would
    * do that badly, because one device whose clock is a year ahead stops it on all replicas for that year.
    */
-  wallTime(): Written {
+  wallTime(): Timestamp {
     this.mustChange();
     if (this.wallMs === 0) return this.causalTime();
     const time = { ms: this.wallMs!, count: 0 };
     this.witness(time);
-    if (time.ms > this.pendingWritten.ms) this.pendingWritten = time;
+    if (time.ms > this.pendingTimestamp.ms) this.pendingTimestamp = time;
     return time;
   }
 
   /** Returns a time that is later than all observed times. A tree needs that, because it replays its moves by time. */
-  causalTime(): Written {
+  causalTime(): Timestamp {
     this.mustChange();
     if (this.wallMs! > this.ms) {
       this.ms = this.wallMs!;
@@ -222,12 +222,12 @@ export class State {
       this.ms += 1;
       this.count = 0;
     }
-    this.pendingWritten = { ms: this.ms, count: this.count };
-    return this.pendingWritten;
+    this.pendingTimestamp = { ms: this.ms, count: this.count };
+    return this.pendingTimestamp;
   }
 
   /** Advances the hybrid logical clock to a timestamp, unless it is already later. */
-  witness({ ms, count }: Written): void {
+  witness({ ms, count }: Timestamp): void {
     if (ms < this.ms || (ms === this.ms && count <= this.count)) return;
     this.ms = ms;
     this.count = count;
@@ -245,19 +245,19 @@ export class State {
    * place.
    */
   isUnsent(dot: PackedDot): boolean {
-    return indexOf(dot) === 0 && dot > pack(0, this.published);
+    return indexOf(dot) === 0 && dot > pack(0, this.sentCounter);
   }
 
   /** Marks all changes so far as sent. */
-  markPublished(): void {
-    this.published = this.context.upTo(0);
+  markSent(): void {
+    this.sentCounter = this.context.upTo(0);
     // If this happens in the middle of a change, the rest of the change needs a new dot. Otherwise a replica that has
     // received the first part would have the same version as this one, and would never be sent the rest.
     this.minted = 0;
   }
 
   get version(): VersionVector {
-    return VersionVector.of(this.actors.map((actor, index) => [actor, this.taken.upTo(index)]));
+    return VersionVector.of(this.actors.map((actor, index) => [actor, this.merged.upTo(index)]));
   }
 
   private mustChange(): void {
@@ -266,6 +266,6 @@ export class State {
 }
 
 /** The total order of writes for last-writer-wins: by time, then by actor. */
-export function compareWritten(state: State, a: Written, dotA: PackedDot, b: Written, dotB: PackedDot): number {
+export function compareTimestamps(state: State, a: Timestamp, dotA: PackedDot, b: Timestamp, dotB: PackedDot): number {
   return a.ms - b.ms || a.count - b.count || compareActors(state.actorOf(dotA), state.actorOf(dotB)) || dotA - dotB;
 }

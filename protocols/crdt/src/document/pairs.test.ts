@@ -18,13 +18,13 @@ function textOf(content: string): SharedText {
   return text;
 }
 
-test("an insertion inside a pair moves behind it", () => {
+test("an insertion inside a surrogate pair moves behind it", () => {
   const text = textOf(`a${FACE}b`);
   text.insert(2, "x");
   assert.equal(text.toString(), `a${FACE}xb`);
 });
 
-test("a deletion that begins or ends inside a pair deletes the whole pair", () => {
+test("a deletion that begins or ends inside a surrogate pair deletes the whole pair", () => {
   for (const [index, count] of [
     [1, 1],
     [2, 1],
@@ -40,7 +40,7 @@ test("a deletion that begins or ends inside a pair deletes the whole pair", () =
   assert.equal(face.toString(), "");
 });
 
-test("formatting that ends inside a pair applies to the whole pair, on every replica", () => {
+test("formatting that ends inside a surrogate pair applies to the whole pair, on every replica", () => {
   const text = textOf(`a${FACE}b`);
   text.format(0, 2, { bold: true });
   assert.deepEqual(text.toDelta(), [{ insert: `a${FACE}`, attributes: { bold: true } }, { insert: "b" }]);
@@ -57,7 +57,7 @@ test("formatting without an effect splits no item", () => {
   assert.deepEqual(text.doc.encode(), before);
 });
 
-test("a remote operation inside a pair has the same result on every replica", () => {
+test("a remote operation inside a surrogate pair has the same result on every replica", () => {
   const yjs = new Y.Doc();
   yjs.clientID = 5;
   yjs.getText("t").insert(0, `a${FACE}b`);
@@ -79,7 +79,7 @@ test("an unpaired surrogate is replaced, locally and remotely", () => {
   assert.equal(text.toString(), "a\ufffdb");
 });
 
-test("a range that begins inside a pair includes it, also in formatted text", () => {
+test("a range that begins inside a surrogate pair includes it, also in formatted text", () => {
   const open = (): SharedText => {
     const text = new Doc({ client: 1 }).root("t", SharedText);
     text.applyDelta([{ insert: "\u{1F600}x" }, { insert: "y", attributes: { bold: true } }]);

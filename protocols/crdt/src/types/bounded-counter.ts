@@ -19,7 +19,7 @@ import { type Leaf, type Store } from "../causal/stores.ts";
 import { checkActor } from "../values.ts";
 import { Handle, leafType, type Type } from "./type.ts";
 
-interface Gift {
+interface Transfer {
   readonly to: Actor;
   readonly amount: number;
 }
@@ -28,12 +28,13 @@ interface Gift {
 interface Row {
   readonly added: number;
   readonly used: number;
-  readonly given: readonly Gift[];
+  readonly given: readonly Transfer[];
 }
 
 const NOTHING: Row = { added: 0, used: 0, given: [] };
 
-const rowCodec = struct<Row>({ added: uint, used: uint, given: list(struct<Gift>({ to: actorCodec, amount: uint })) });
+const transferCodec = struct<Transfer>({ to: actorCodec, amount: uint });
+const rowCodec = struct<Row>({ added: uint, used: uint, given: list(transferCodec) });
 
 function rows(store: Store | undefined): readonly Row[] {
   return ((store as Leaf | undefined)?.items ?? []) as readonly Row[];
@@ -85,8 +86,8 @@ class BoundedCounterHandle extends Handle<number> {
     checkAmount(amount);
     if (amount > this.rights()) return false;
     const row = this.own();
-    const before = row.given.find((gift) => gift.to === to)?.amount ?? 0;
-    const others = row.given.filter((gift) => gift.to !== to);
+    const before = row.given.find((transfer) => transfer.to === to)?.amount ?? 0;
+    const others = row.given.filter((transfer) => transfer.to !== to);
     this.write({ ...row, given: [...others, { to, amount: before + amount }] });
     return true;
   }

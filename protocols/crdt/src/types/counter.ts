@@ -142,7 +142,7 @@ function joinItems(mine: unknown, theirs: unknown): Sum {
  * has merged, and adds up their amounts in the last of them. That is safe, because any later reset has seen all of
  * these dots, and so removes them together.
  */
-function settle(cursor: Cursor, stability: Stability): number {
+function collect(cursor: Cursor, stability: Stability): number {
   const leaf = cursor.peekLeaf()!;
   const sums = new Map<number, Amounts>();
   let dropped = 0;
@@ -188,6 +188,6 @@ export const counter: Type<number, CounterHandle> = leafType({
   joinItems,
   isAmended: (item) => (item as Sum).summed === true,
   collects: true,
-  settle,
+  collect,
   open: (type, cursor) => new CounterHandle(type, cursor),
 });

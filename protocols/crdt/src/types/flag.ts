@@ -35,7 +35,7 @@ export const noWins: Omit<LeafParts<boolean, never>, "name" | "open"> = {
   isPresent: isUnanimous,
   collects: true,
   /** Clears the leaf if its value is false and all its dots are stable, since an empty leaf is false too. */
-  settle(cursor: Cursor, stability: Stability): number {
+  collect(cursor: Cursor, stability: Stability): number {
     const { dots } = cursor.peekLeaf()!;
     const dropped = dots.length;
     if (isUnanimous(cursor.peek()) || !dots.every((dot) => stability.isStable(dot))) return 0;

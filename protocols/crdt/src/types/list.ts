@@ -10,7 +10,7 @@
 import { type Codec, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
-import { type State, type Written } from "../causal/state.ts";
+import { type State, type Timestamp } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
 import { between, elementKey, type Position, type Positioned } from "../position.ts";
 import { checkIndex } from "../values.ts";
@@ -38,7 +38,7 @@ const MOVED = 1;
 export const VALUE = 2;
 
 /** Encodes a move without its milliseconds and its position, which `codec.ts` writes itself. */
-const moveCodec: Codec<Written> = {
+const moveCodec: Codec<Timestamp> = {
   write: (writer, move) => uint.write(writer, move.count),
   read: (reader) => ({ ms: 0, count: uint.read(reader), place: undefined }),
 };
@@ -86,8 +86,8 @@ class ElementType extends Type<undefined, undefined> {
    * Collects garbage. If an element was moved and concurrently removed, its new position stays behind. This deletes
    * that position, once no concurrent edit can bring the element back.
    */
-  override settle(cursor: Cursor, stability: Stability): number {
-    const dropped = super.settle(cursor, stability);
+  override collect(cursor: Cursor, stability: Stability): number {
+    const dropped = super.collect(cursor, stability);
     const leaf = cursor.peekNode()?.children.get(MOVED) as Leaf | undefined;
     if (leaf === undefined || !stability.quiet || this.isPresent(cursor.peek(), cursor.state)) return dropped;
     const moves = leaf.dots.length;

@@ -65,11 +65,11 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
    * Collects garbage in the fields that this schema declares. A field that only another release's schema has is left to
    * the replicas that declare it.
    */
-  override settle(cursor: Cursor, stability: Stability): number {
+  override collect(cursor: Cursor, stability: Stability): number {
     let dropped = 0;
     for (const [name, type] of this.fields) {
       const field = cursor.child(name);
-      if (type.collects && field.peek() !== undefined) dropped += type.settle(field, stability);
+      if (type.collects && field.peek() !== undefined) dropped += type.collect(field, stability);
     }
     return dropped;
   }

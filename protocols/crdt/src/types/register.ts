@@ -11,13 +11,13 @@
 import { type Codec, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
-import { compareWritten, type State, type Written } from "../causal/state.ts";
+import { compareTimestamps, type State, type Timestamp } from "../causal/state.ts";
 import { type Leaf, type Store } from "../causal/stores.ts";
 import { boolean, json, type Json, number, type Scalar, string } from "../values.ts";
 import { frozen, Handle, leafType, type Type } from "./type.ts";
 
 /** A value and the time of its write. */
-interface Dated<T> extends Written {
+interface Dated<T> extends Timestamp {
   readonly value: T;
 }
 
@@ -37,13 +37,13 @@ function datedCodec<T>(value: Codec<T>): Codec<unknown> {
 }
 
 /** Returns the latest write in a leaf whose items have timestamps. */
-export function lastOf(leaf: Leaf | undefined, state: State): Written | undefined {
+export function lastOf(leaf: Leaf | undefined, state: State): Timestamp | undefined {
   if (leaf === undefined || leaf.dots.length === 0) return undefined;
   const { dots } = leaf;
-  const items = leaf.items as readonly Written[];
+  const items = leaf.items as readonly Timestamp[];
   let last = 0;
   for (let at = 1; at < dots.length; at++) {
-    if (compareWritten(state, items[at]!, dots[at]!, items[last]!, dots[last]!) > 0) last = at;
+    if (compareTimestamps(state, items[at]!, dots[at]!, items[last]!, dots[last]!) > 0) last = at;
   }
   return items[last];
 }
@@ -99,7 +99,7 @@ function multiValue<T>(scalar: Scalar<T>): MultiValueType<T> {
     const { dots, items } = (store as Leaf | undefined) ?? { dots: [], items: [] };
     const places = dots.map((_, at) => at);
     const item = (at: number): Dated<T> => items[at] as Dated<T>;
-    places.sort((a, b) => compareWritten(state, item(b), dots[b]!, item(a), dots[a]!));
+    places.sort((a, b) => compareTimestamps(state, item(b), dots[b]!, item(a), dots[a]!));
     return places.map((at) => item(at).value);
   });
 }

@@ -68,7 +68,7 @@ test("a reset removes the increments that were merged before it, not concurrent 
   assert.equal(a!.value, 2);
 });
 
-test("the same after the counter's stable dots were combined", () => {
+test("a reset also spares concurrent increments after garbage collection has combined the stable dots", () => {
   const [a, b] = replicas(counter);
   for (let i = 0; i < 5; i++) edit(a!, (n) => n.increment());
   sync(a!, b!);
@@ -223,7 +223,7 @@ test("a write to a multi-value register only replaces the values that were merge
   assert.deepEqual(b!.value.toSorted(), ["both", "c"]);
 });
 
-test("the name of the flag says whether a concurrent enable or disable wins", () => {
+test("of a concurrent enable and disable, flag keeps the enable and disableWinsFlag the disable", () => {
   for (const [type, expected] of [
     [flag, true],
     [disableWinsFlag, false],
@@ -238,7 +238,7 @@ test("the name of the flag says whether a concurrent enable or disable wins", ()
   }
 });
 
-test("a no is kept until it is stable, and then removed", () => {
+test("a remove-wins set keeps a removal's tombstone until it is stable, and then collects it", () => {
   const [a, b] = replicas(removeWinsSet.string);
   edit(a!, (s) => s.add("x"));
   edit(a!, (s) => s.remove("x"));
@@ -248,7 +248,7 @@ test("a no is kept until it is stable, and then removed", () => {
   assert.ok(a!.encode().length < kept);
   edit(a!, (s) => s.add("x"));
   sync(a!, b!);
-  assert.ok(b!.root.has("x"), "a collected no does not live on elsewhere");
+  assert.ok(b!.root.has("x"), "a collected tombstone has no effect at other replicas");
 });
 
 test("elements that were added in one change can be removed individually", () => {

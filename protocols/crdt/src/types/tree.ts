@@ -14,7 +14,7 @@ import { type Codec, shownValue, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
-import { compareWritten, type State, type Written } from "../causal/state.ts";
+import { compareTimestamps, type State, type Timestamp } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
 import { between, comparePositions, type Positioned } from "../position.ts";
 import { checkIndex } from "../values.ts";
@@ -47,12 +47,12 @@ export interface TreeNode<Value> {
   readonly children: readonly TreeNode<Value>[];
 }
 
-interface Move extends Written, Positioned {
+interface Move extends Timestamp, Positioned {
   readonly parent: NodeName;
 }
 
 /** A move with the node that it moves and its dot, which breaks ties in the total order. */
-interface Played {
+interface LoggedMove {
   readonly node: NodeName;
   readonly dot: PackedDot;
   readonly move: Move;
@@ -259,7 +259,7 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
 
   override readonly collects = true;
 
-  override settle(cursor: Cursor, stability: Stability): number {
+  override collect(cursor: Cursor, stability: Stability): number {
     const tree = cursor.peekNode()!;
     const all = sequence(tree, cursor.state);
     // Find the first move that some replica may not have merged yet. Only the moves before it are final, because no new
@@ -282,7 +282,7 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
     for (const node of [...tree.children.keys()] as NodeName[]) {
       if (isGone(outline, node, unsettled)) cursor.child(node).clear();
     }
-    return dropped + super.settle(cursor, stability);
+    return dropped + super.collect(cursor, stability);
   }
 }
 
@@ -291,15 +291,15 @@ function emptyOutline(): Outline {
 }
 
 /** All moves in their total order. */
-function sequence(tree: Node, state: State): readonly Played[] {
-  const all: Played[] = [];
+function sequence(tree: Node, state: State): readonly LoggedMove[] {
+  const all: LoggedMove[] = [];
   for (const [name, child] of tree.children) {
     const leaf = (child as Node).children.get(MOVES) as Leaf | undefined;
     for (const [i, dot] of leaf?.dots.entries() ?? []) {
       all.push({ node: name as NodeName, dot, move: leaf!.items[i] as Move });
     }
   }
-  return all.toSorted((a, b) => compareWritten(state, a.move, a.dot, b.move, b.dot));
+  return all.toSorted((a, b) => compareTimestamps(state, a.move, a.dot, b.move, b.dot));
 }
 
 /** Applies one move. Returns false if it would create a cycle and so has no effect. */

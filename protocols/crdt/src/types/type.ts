@@ -78,12 +78,12 @@ export abstract class Type<Value, Handle> implements Shape {
    * removal is replicated like any edit, but does not change the value.
    * @returns the number of removed entries.
    */
-  settle(cursor: Cursor, stability: Stability): number {
+  collect(cursor: Cursor, stability: Stability): number {
     let dropped = 0;
     const store = cursor.peek();
     if (!this.collects || store === undefined || store instanceof Leaf) return 0;
     for (const key of Array.from(store.children.keys())) {
-      if (this.child(key).collects) dropped += this.child(key).settle(cursor.child(key), stability);
+      if (this.child(key).collects) dropped += this.child(key).collect(cursor.child(key), stability);
     }
     return dropped;
   }
@@ -101,7 +101,7 @@ export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> 
 export interface LeafParts<Value, Handle> extends Partial<
   Pick<
     AnyType,
-    "item" | "dated" | "positioned" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle"
+    "item" | "dated" | "positioned" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "collect"
   >
 > {
   readonly name: string;

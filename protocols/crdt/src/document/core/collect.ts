@@ -18,7 +18,7 @@ import type { ClientLog } from "./client-log.ts";
 const ranges: number[] = [];
 
 /** Frees deleted content (if `frees`), then joins items that the transaction made joinable. */
-export function tidy(store: Store, frees: boolean): void {
+export function freeAndJoin(store: Store, frees: boolean): void {
   const { written, deleted, splits, released } = store.changes;
   // Free everything before joining anything, because freeing a shared type also changes items in other clients' logs.
   if (frees && deleted.length > 0) freeDeleted(store, deleted);
@@ -62,7 +62,7 @@ export function freeAll(store: Store): void {
       changes.released.push(index, store.clock[item]!, store.length[item]!);
     }
   }
-  if (changes.released.length > 0) tidy(store, true);
+  if (changes.released.length > 0) freeAndJoin(store, true);
 }
 
 const NONE_WHOLE: ReadonlySet<ClientLog> = new Set();

@@ -12,7 +12,6 @@ import {
   halves,
   takeBytes,
   takeCount,
-  takeSmall,
   takeText,
   takeUint,
   wellFormed,
@@ -66,7 +65,7 @@ export function lengthOf(kind: number, content: Content): number {
   return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).length : 1;
 }
 
-/** Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link severed}. */
+/** Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link splitText}. */
 export function tailOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
   return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).slice(offset) : content;
@@ -82,7 +81,7 @@ export function headOf(kind: number, content: Content, offset: number): Content 
  * Splits text for a remote operation. Local operations never split a surrogate pair. If a remote one does, both
  * halves become U+FFFD, as in Yjs, so all replicas converge.
  */
-export function severed(text: string, at: number): readonly [string, string] {
+export function splitText(text: string, at: number): readonly [string, string] {
   if (!halves(text, at)) return [text.slice(0, at), text.slice(at)];
   return [`${text.slice(0, at - 1)}\ufffd`, `\ufffd${text.slice(at + 1)}`];
 }
@@ -174,11 +173,6 @@ export function takeContent(reader: Reader, kind: number): Content {
     default:
       throw new DocumentError("malformed", `unknown content ${kind}`);
   }
-}
-
-/** Reads the length of a struct that has no content: a tombstone, a garbage-collected struct or a gap. */
-export function takeLength(reader: Reader): number {
-  return takeSmall(reader);
 }
 
 /** Returns a copy of the content that undo or redo can insert as a new item. A shared type is copied empty. */

@@ -11,8 +11,8 @@
 import { checkFlag, checkOptionNames, checkWholeNumber, type OptionNames, refuseOptions } from "@quorate/kernel";
 
 import { type Branch, UNOPENED } from "./branch.ts";
-import { freeAll, tidy } from "./collect.ts";
-import { type Mark, markOf, stage, type Staged, withdraw } from "../wire/decode.ts";
+import { freeAll, freeAndJoin } from "./collect.ts";
+import { type Savepoint, savepointOf, stage, type Staged, rollBack } from "../wire/decode.ts";
 import { clocksOf, encodeChanges, encodeState, writeClocks, written } from "../wire/encode.ts";
 import { type Span } from "./changes.ts";
 import { contradicts } from "./duplicates.ts";
@@ -233,9 +233,9 @@ export class Doc {
       if (!changes.isEmpty) this.finish();
       else if (changes.erasedAgain.length > 0) {
         for (const tracker of this.trackers) tracker.onErasedAgain?.(changes.erasedAgain);
-        tidy(this.columns, this.collects);
+        freeAndJoin(this.columns, this.collects);
       } else if (changes.splits.length + changes.released.length > 0) {
-        tidy(this.columns, this.collects);
+        freeAndJoin(this.columns, this.collects);
       }
     } finally {
       this.depth = 0;
@@ -269,7 +269,7 @@ export class Doc {
     if (this.isPlain && this.listeners.size === 0 && isTyping(store)) return;
     for (const tracker of this.trackers) this.inform(tracker, origin, isLocal);
     if (changes.hasApplied && this.cleansUp) this.untidy = untidyTexts(store);
-    tidy(store, this.collects);
+    freeAndJoin(store, this.collects);
     if (this.listeners.size === 0) return;
     this.later(this.listeners.calls(encodeChanges(store), origin, isLocal));
   }
@@ -300,7 +300,7 @@ export class Doc {
 
   /**
    * Whether no transaction is running and nobody observes the document. Typing can then skip the transaction (see
-   * `typeOn`).
+   * `appendTyped`).
    */
   get isQuiet(): boolean {
     return this.depth === 0 && this.listeners.size === 0 && this.trackers.size === 0;
@@ -367,16 +367,16 @@ export class Doc {
   apply(update: Bytes, origin: unknown = null): void {
     const bytes = bytesOf(update);
     const { store } = this;
-    const mark = markOf(store);
-    const staged = this.stage(bytes, mark);
+    const savepoint = savepointOf(store);
+    const staged = this.stage(bytes, savepoint);
     try {
       this.refuseDuplicates(staged);
-      this.pending.admit(bytes.length, staged);
+      this.pending.checkCapacity(bytes.length, staged);
     } catch (error) {
-      withdraw(store, mark);
+      rollBack(store, savepoint);
       throw error;
     }
-    const isLoad = mark.used === 0;
+    const isLoad = savepoint.used === 0;
     const isPart = this.depth > 0 && this.trackers.size > 0;
     this.begin(origin);
     store.changes.beginApplying(isPart);
@@ -389,9 +389,9 @@ export class Doc {
     if (isLoad && store.used > 0) store.trim();
   }
 
-  private stage(update: Uint8Array, mark: Mark): Staged {
+  private stage(update: Uint8Array, savepoint: Savepoint): Staged {
     try {
-      return stage(this.columns, update, [], mark);
+      return stage(this.columns, update, [], savepoint);
     } catch (error) {
       throw notAnUpdate(update, error);
     }

@@ -213,7 +213,7 @@ test("a transaction that only applies updates is not local", () => {
   assert.deepEqual(seen, [false, true]);
 });
 
-test("the event of the insertion that makes a list long has this insertion", () => {
+test("the insertion that gives a list its block index is reported in the event", () => {
   const doc = new Doc({ client: 1 });
   const array = doc.root("a", SharedArray);
   const mirror: unknown[] = [];

@@ -15,7 +15,7 @@
 
 import type { Branch, Sequence } from "./branch.ts";
 import { NONE, DELETED, KEPT, UNSEEN } from "./items.ts";
-import { ANY, flagsOf, GC, joined, severed, STRING, tailOf, TOMBSTONE, TYPE } from "./content.ts";
+import { ANY, flagsOf, GC, joined, splitText, STRING, tailOf, TOMBSTONE, TYPE } from "./content.ts";
 import { DocumentError } from "./errors.ts";
 import type { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
@@ -33,7 +33,7 @@ export const OF_NEIGHBOURS = -2;
 export const OF_PARENT = -3;
 
 /** State that the scans among concurrent items share while one update is integrated. */
-class Search {
+class ScanState {
   /** The items that the current scan has passed, each with its position in the scan. */
   readonly ordinals: Map<number, number> = new Map();
   /**
@@ -55,7 +55,7 @@ export class Placement {
    * parents may come later in the same update.
    */
   private keys: readonly string[] = [];
-  private readonly search = new Search();
+  private readonly search = new ScanState();
 
   constructor(store: Store) {
     this.store = store;
@@ -76,7 +76,7 @@ export class Placement {
     const log = store.logs[store.client[item]!]!;
     if (known > 0) cutKnown(store, item, known);
     const kind = store.kind(item);
-    if (kind === GC) return this.collect(item);
+    if (kind === GC) return appendCollected(store, item);
     if (extendLast(store, log, item, kind)) return;
     const { originClient, originClock, rightClient, rightClock } = store;
     let left = NONE;
@@ -88,7 +88,7 @@ export class Placement {
       right = store.startingAt(rightClient[item]!, rightClock[item]!);
     }
     const sequence = this.listOf(item, left, right);
-    if (sequence === null) return this.collect(item);
+    if (sequence === null) return appendCollected(store, item);
     integrate(store, sequence, item, left, right, this.search);
   }
 
@@ -105,11 +105,6 @@ export class Placement {
     const branch = store.content[parent] as Branch;
     const key = store.block[item]!;
     return key === NONE ? store.children(branch) : store.keyed(branch, this.keys[key]!);
-  }
-
-  /** Stores an item whose parent was garbage-collected. Only its id and length are kept. */
-  private collect(item: number): void {
-    appendCollected(this.store, item);
   }
 }
 
@@ -133,7 +128,7 @@ function cutKnown(store: Store, item: number, known: number): void {
   const kind = store.kind(item);
   const content = store.content[item] ?? null;
   store.content[item] =
-    kind === STRING && content !== null ? severed(content as string, known)[1] : tailOf(kind, content, known);
+    kind === STRING && content !== null ? splitText(content as string, known)[1] : tailOf(kind, content, known);
   store.clock[item]! += known;
   store.length[item]! -= known;
   if (kind === GC) return;
@@ -190,7 +185,7 @@ export function integrate(
   item: number,
   left: number,
   right: number,
-  search?: Search,
+  search?: ScanState,
 ): void {
   const place = placeOf(store, sequence, item, left, right, search);
   store.link(sequence, item, place);
@@ -213,7 +208,7 @@ function placeOf(
   item: number,
   left: number,
   right: number,
-  search: Search | undefined,
+  search: ScanState | undefined,
 ): number {
   const last = search?.last ?? NONE;
   const first = left === NONE ? sequence.first : store.next[left]!;
@@ -264,7 +259,7 @@ function scan(
   for (let other = first; other !== NONE && other !== right; other = next[other]!) {
     const ordinal = ordinals.size;
     ordinals.set(other, ordinal);
-    if (--store.passes < 0) throw tooManyPasses();
+    if (--store.scanSteps < 0) throw tooManyScanSteps();
     const sameOrigin = originClient[other] === fromClient && (fromClient === NONE || originClock[other] === fromClock);
     // Decide whether `other` goes before the new item. If both have the same origin, the lower client id goes first.
     // Otherwise `other` goes on the same side of the new item as its own origin. If its origin lies before the new
@@ -292,7 +287,7 @@ function scan(
   return left;
 }
 
-function tooManyPasses(): DocumentError {
+function tooManyScanSteps(): DocumentError {
   return new DocumentError("too-large", "too many concurrent insertions at one place");
 }
 

@@ -70,7 +70,7 @@ export class Pending {
    * @throws DocumentError `pending-full` if the buffer has no room for an update of this size and none of its structs
    *   can be integrated.
    */
-  admit(size: number, { sections }: Staged): void {
+  checkCapacity(size: number, { sections }: Staged): void {
     if (this.bytes + size <= this.limit || this.bytes === 0 || sections.length === 0) return;
     for (const { log, at } of sections) {
       const isNext = this.store.clock[at]! <= log.next;
@@ -111,12 +111,12 @@ export class Pending {
   private run(staged: Staged): void {
     const { sections, keys, deletes } = staged;
     this.placement.begin(keys);
-    const rests = place(this.store, this.placement, sections);
-    for (const { section, client, clock } of rests) {
+    const blocked = place(this.store, this.placement, sections);
+    for (const { section, client, clock } of blocked) {
       const bytes = encodeWaiting(this.store, section.log, section.at, section.end, keys);
       this.wait(client, { bytes, clock });
     }
-    for (const { section } of rests) {
+    for (const { section } of blocked) {
       for (let item = section.end - 1; item >= section.at; item--) this.store.release(item);
     }
     for (let i = 0; i < deletes.length; i += 3) {
@@ -237,9 +237,9 @@ export class Pending {
   }
 }
 
-const NOTHING: readonly Rest[] = [];
+const NOTHING: readonly BlockedSection[] = [];
 
-interface Rest {
+interface BlockedSection {
   readonly section: Section;
   readonly client: number;
   readonly clock: number;
@@ -250,7 +250,7 @@ interface Rest {
  * concurrent items short. Returns the sections (runs of one client's items) that are blocked, each with the id that it
  * waits for.
  */
-function place(store: Store, placement: Placement, sections: Section[]): readonly Rest[] {
+function place(store: Store, placement: Placement, sections: Section[]): readonly BlockedSection[] {
   if (sections.length === 0) return NOTHING;
   if (sections.length === 1) {
     const section = sections[0]!;
@@ -260,10 +260,10 @@ function place(store: Store, placement: Placement, sections: Section[]): readonl
   return placeMany(store, placement, sections);
 }
 
-function placeMany(store: Store, placement: Placement, sections: Section[]): readonly Rest[] {
+function placeMany(store: Store, placement: Placement, sections: Section[]): readonly BlockedSection[] {
   sections.sort((a, b) => b.log.id - a.log.id);
   const byClient = new Map<number, Section>();
-  const rests: Rest[] = [];
+  const blocked: BlockedSection[] = [];
   for (const section of sections) {
     // An update may have several sections (runs of items) for one client. When an item depends on that client, only
     // the first of them is consulted. The loop below still integrates all of them.
@@ -301,12 +301,12 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
       }
       // The dependency is not in this update. The section stays in `busy`, so that sections that depend on it also
       // wait.
-      rests.push({ section: top, client: missing, clock: store.offset });
+      blocked.push({ section: top, client: missing, clock: store.offset });
       stack.pop();
       needs.length = Math.max(0, depth - 2);
     }
   }
-  return rests;
+  return blocked;
 }
 
 /**

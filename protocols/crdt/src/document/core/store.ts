@@ -18,7 +18,7 @@ import { INDEXED_FROM, BlockIndex } from "./block-index.ts";
 import { Branch, Sequence, UNOPENED } from "./branch.ts";
 import { NONE, DELETED, KIND, UNCOUNTED } from "./items.ts";
 import { Changes, type Span } from "./changes.ts";
-import { type Content, FORMAT, GC, headOf, severed, STRING, tailOf } from "./content.ts";
+import { type Content, FORMAT, GC, headOf, splitText, STRING, tailOf } from "./content.ts";
 import { Replacements } from "./replacements.ts";
 import { ClientLog } from "./client-log.ts";
 
@@ -81,7 +81,7 @@ export class Store {
    * A work limit: how many more concurrent items the YATA conflict resolution may step over before it throws
    * `too-large`. Set a limit only on a document that can be discarded, because the error leaves it unusable.
    */
-  passes: number = Infinity;
+  scanSteps: number = Infinity;
   /**
    * A second return value of some methods, which avoids allocating a result object. After `seek`, it is the position's
    * offset within the found item. Other methods that set it document its meaning.
@@ -374,7 +374,7 @@ export class Store {
     this.rightClock[tail] = this.rightClock[item]!;
     this.list[tail] = this.list[item]!;
     if ((flags & KIND) === STRING && content !== null) {
-      [this.content[item], this.content[tail]] = severed(content as string, offset);
+      [this.content[item], this.content[tail]] = splitText(content as string, offset);
     } else {
       this.content[tail] = tailOf(flags & KIND, content, offset);
       this.content[item] = headOf(flags & KIND, content, offset);

@@ -52,7 +52,7 @@ export function leftOf(store: Store, sequence: Sequence, position: number): numb
   const item = store.seek(sequence, position);
   const { offset } = store;
   const moved = offset < store.length[item]! && halvesPair(store, item, offset) ? 1 : 0;
-  if (offset + moved < store.length[item]!) cutForGood(store, item, offset + moved);
+  if (offset + moved < store.length[item]!) splitPermanently(store, item, offset + moved);
   store.offset = moved;
   return item;
 }
@@ -67,7 +67,7 @@ export function after(store: Store, sequence: Sequence, item: number): number {
  * last, this appends the text to that item without the cost of a transaction. Otherwise it returns false and changes
  * nothing.
  */
-export function typeOn(doc: Doc, branch: Branch, position: number, text: string): boolean {
+export function appendTyped(doc: Doc, branch: Branch, position: number, text: string): boolean {
   const { children } = branch;
   if (children === null || !doc.isQuiet) return false;
   const { store, log } = doc;
@@ -157,14 +157,14 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
     if (offset === store.length[item]) item = store.next[item]!;
     else if (offset > 0) {
       if (left === store.length[item]! - offset && doc.isPlain && backspace(store, item, left)) return;
-      item = cutForGood(store, item, offset);
+      item = splitPermanently(store, item, offset);
     }
   }
   for (; left > 0 && item !== NONE; item = store.next[item]!) {
     if ((store.flags[item]! & (DELETED | UNCOUNTED)) !== 0) continue;
     if (left < store.length[item]!) {
       if (halvesPair(store, item, left)) left++;
-      if (left < store.length[item]!) cutForGood(store, item, left);
+      if (left < store.length[item]!) splitPermanently(store, item, left);
     }
     left -= store.length[item]!;
     erase(store, item);
@@ -175,7 +175,7 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
  * Splits an item where text is inserted, or at one end of a deleted range. Normally the end of a transaction tries to
  * join split items again. These two parts can never be joined, so this takes the split off that list.
  */
-function cutForGood(store: Store, item: number, offset: number): number {
+function splitPermanently(store: Store, item: number, offset: number): number {
   const tail = store.split(item, offset);
   store.changes.splits.length -= 2;
   return tail;

@@ -29,7 +29,7 @@ export class Reversal {
    * The ids of other replicas' content that undo has re-inserted. The copies carry this replica's client id, but still
    * count as written by the others.
    */
-  private readonly borrowed: Ranges;
+  private readonly foreignCopies: Ranges;
   /**
    * Whether this step restores text that arrived late: another replica wrote it into a shared type that undo had
    * already replaced by a copy. The attributes of such text are unknown.
@@ -50,12 +50,12 @@ export class Reversal {
   /** Deleted types that were inserted again. */
   readonly replacedTypes: Span[] = [];
 
-  constructor(doc: Doc, step: Step, covers: (branch: Branch) => boolean, borrowed: Ranges, isLate: boolean) {
+  constructor(doc: Doc, step: Step, covers: (branch: Branch) => boolean, foreignCopies: Ranges, isLate: boolean) {
     this.doc = doc;
     this.store = doc.store;
     this.step = step;
     this.covers = covers;
-    this.borrowed = borrowed;
+    this.foreignCopies = foreignCopies;
     this.isLate = isLate;
   }
 
@@ -243,8 +243,8 @@ export class Reversal {
     store.replacements.add(span, log.index, log.next);
     if (kind === TYPE) this.replacedTypes.push(span);
     const source = store.logs[span.client]!;
-    if (!source.isOwn || holds(this.borrowed, source, span.clock)) {
-      addRange(this.borrowed, log, log.next, span.length);
+    if (!source.isOwn || holds(this.foreignCopies, source, span.clock)) {
+      addRange(this.foreignCopies, log, log.next, span.length);
     }
     const content = copyOf(kind, store.content[item]!);
     return this.insert(list, kind, content, span.length, left, right);
@@ -297,7 +297,7 @@ export class Reversal {
     const { client, clock } = store.spanOf(item);
     const log = store.logs[client]!;
     if (!log.isOwn) return true;
-    return holds(this.borrowed, log, clock) && !holds(this.inserted, log, clock);
+    return holds(this.foreignCopies, log, clock) && !holds(this.inserted, log, clock);
   }
 
   // Keys

@@ -44,7 +44,7 @@ test("joined deltas lead to each earlier state, also if deleted content is freed
   }
 });
 
-test("a delta has only what was deleted, and the pairs that were split", () => {
+test("a reverse delta has only the deleted content, and the surrogate pairs that were split", () => {
   const editor = new Y.Doc();
   const text = editor.getText("text");
   const before = `\u{1F600}${"x".repeat(10_000)}\u{1F601}`;

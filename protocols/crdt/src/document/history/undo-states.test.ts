@@ -32,7 +32,7 @@ function draw(random: Random, kinds: readonly Edit["type"][]): Edit {
 }
 
 for (const [title, kinds] of Object.entries(KINDS)) {
-  test(`undo walks back through the states that were there: ${title}`, () => {
+  test(`undo returns to each earlier state in turn: ${title}`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) session(seed, kinds);
   });
 }

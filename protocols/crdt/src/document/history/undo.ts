@@ -72,7 +72,7 @@ export class UndoManager implements Tracker {
   private mode: "capture" | "undo" | "redo" = "capture";
   private lastAt = -Infinity;
   /** The ids of the copies that undo has made of content written by other replicas. */
-  private readonly borrowed: Ranges = new Map();
+  private readonly foreignCopies: Ranges = new Map();
   /**
    * The ids of deleted shared types that undo has replaced by copies. Other replicas may still write into the old
    * types.
@@ -318,7 +318,7 @@ export class UndoManager implements Tracker {
 
   private run(step: Step, isLate: boolean): boolean {
     const { doc } = this;
-    const reversal = new Reversal(doc, step, (branch) => this.covers(branch), this.borrowed, isLate);
+    const reversal = new Reversal(doc, step, (branch) => this.covers(branch), this.foreignCopies, isLate);
     const hasChanged = reversal.run();
     for (const { client, clock, length } of reversal.replacedTypes) {
       addRange(this.replaced, doc.store.logs[client]!, clock, length);

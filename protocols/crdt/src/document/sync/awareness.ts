@@ -52,10 +52,10 @@ interface Meta {
   readonly clock: number;
   readonly at: number;
   /** Set if the client has left and then reconnected without a newer clock, for example after a page reload. */
-  readonly comeback?: Comeback | undefined;
+  readonly reconnect?: Reconnect | undefined;
 }
 
-interface Comeback {
+interface Reconnect {
   /**
    * The minimum clock to use when we forward the client's state. Our peers remember the clock with which the client
    * left, and would ignore a state that is not newer.
@@ -131,11 +131,11 @@ export class Awareness {
    */
   apply(update: Bytes, now: number): AwarenessChange {
     const entries = decodeEntries(bytesOf(update));
-    const strangers = entries.filter(({ client }) => !this.metas.has(client)).length;
-    if (this.metas.size + strangers > this.maxClients) {
+    const newClients = entries.filter(({ client }) => !this.metas.has(client)).length;
+    if (this.metas.size + newClients > this.maxClients) {
       throw new DocumentError("too-large", `more than ${this.maxClients} clients`);
     }
-    const change: Collected = { added: [], updated: [], changed: [], removed: [], ignored: [] };
+    const change: MutableChange = { added: [], updated: [], changed: [], removed: [], ignored: [] };
     for (const entry of entries) {
       if (entry.client === this.client) this.receiveOwn(entry, now, change);
       else if (entries.length === 1 && this.acceptReturn(entry, now)) change.added.push(entry.client);
@@ -148,7 +148,7 @@ export class Awareness {
    * Handles a received entry about our own client. If another client reports us as offline, or has our state from
    * before a page reload, we publish our state again with a higher clock.
    */
-  private receiveOwn({ clock, state }: Entry, now: number, change: Collected): void {
+  private receiveOwn({ clock, state }: Entry, now: number, change: MutableChange): void {
     const { client } = this;
     const own = this.known.get(client) ?? null;
     const current = this.metas.get(client)?.clock ?? 0;
@@ -163,15 +163,15 @@ export class Awareness {
     const { client, clock, state } = entry;
     const meta = this.metas.get(client);
     if (state === null || meta === undefined || clock > meta.clock || this.known.has(client)) return false;
-    const { comeback } = meta;
-    const count = comeback !== undefined && now - comeback.at < RETURN_MS ? comeback.count + 1 : 1;
+    const { reconnect } = meta;
+    const count = reconnect !== undefined && now - reconnect.at < RETURN_MS ? reconnect.count + 1 : 1;
     if (count > RETURNS || sentClock(meta) >= MAX_CLOCK) return false;
     this.known.set(client, state);
-    this.metas.set(client, { clock, at: now, comeback: { clock: sentClock(meta) + 1, at: now, count } });
+    this.metas.set(client, { clock, at: now, reconnect: { clock: sentClock(meta) + 1, at: now, count } });
     return true;
   }
 
-  private receive(entry: Entry, now: number, change: Collected): void {
+  private receive(entry: Entry, now: number, change: MutableChange): void {
     const { client, clock, state } = entry;
     const meta = this.metas.get(client);
     const before = this.known.get(client);
@@ -227,17 +227,17 @@ export class Awareness {
   private put({ client, clock, state }: Entry, now: number): void {
     if (state === null) this.known.delete(client);
     else this.known.set(client, state);
-    this.metas.set(client, { clock, at: now, comeback: this.metas.get(client)?.comeback });
+    this.metas.set(client, { clock, at: now, reconnect: this.metas.get(client)?.reconnect });
   }
 }
 
-function sentClock({ clock, comeback }: Meta): number {
-  return Math.max(clock, comeback?.clock ?? 0);
+function sentClock({ clock, reconnect }: Meta): number {
+  return Math.max(clock, reconnect?.clock ?? 0);
 }
 
 const NOTHING: AwarenessChange = { added: [], updated: [], changed: [], removed: [], ignored: [] };
 
-type Collected = { readonly [Kind in keyof AwarenessChange]: number[] };
+type MutableChange = { readonly [Kind in keyof AwarenessChange]: number[] };
 
 function decodeEntries(update: Uint8Array): readonly Entry[] {
   const reader = new Reader(update);

@@ -37,7 +37,7 @@ test("an update that takes quadratic time is refused, and the document is unchan
   assert.deepEqual(ann.encode(), before);
 });
 
-test("structs that wait count only for an update that releases them", (t) => {
+test("pending structs count towards the cost only of an update that unblocks them", (t) => {
   const ann = written(1, [0]);
   const updates: Uint8Array[] = [];
   const bob = new Doc({ client: 2 });

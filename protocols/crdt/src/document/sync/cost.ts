@@ -15,17 +15,17 @@ const STRUCT_BYTES = 4;
 
 /**
  * Checks that merging an update is not too expensive, without changing the document. A merge steps over concurrent
- * insertions to place each new item, and `passes` limits the number of those steps. The limit includes the work for
+ * insertions to place each new item, and `scanSteps` limits the number of those steps. The limit includes the work for
  * buffered updates that this one unblocks.
  *
  * If the document and the update are too small to exceed the limit, the check ends there. Otherwise the update is tried
  * on a copy.
  * @throws DocumentError `too-large` if the merge takes more steps, or any error of {@link Doc.apply}.
  */
-export function checkCost(doc: Doc, update: Bytes, passes: number): void {
+export function checkCost(doc: Doc, update: Bytes, scanSteps: number): void {
   const updates = releases(doc, update) ? [update, ...doc.waiting()] : [update];
   const { store } = doc;
-  const areFew = (structs: number): boolean => structs * (store.used + structs) <= passes;
+  const areFew = (structs: number): boolean => structs * (store.used + structs) <= scanSteps;
   let bytes = 0;
   for (const { byteLength } of updates) bytes += byteLength;
   if (areFew(bytes / STRUCT_BYTES)) return;
@@ -33,7 +33,7 @@ export function checkCost(doc: Doc, update: Bytes, passes: number): void {
   for (const ranges of idsIn(updates).structs.values()) structs += ranges.length / 2;
   if (areFew(structs)) return;
   const copy = load(save(doc), { client: doc.client, cleansUp: false });
-  copy.store.passes = passes;
+  copy.store.scanSteps = scanSteps;
   copy.apply(update);
 }
 

@@ -66,7 +66,7 @@ test("merged updates equal those of Yjs, gaps included", () => {
   }
 });
 
-test("a document includes what it was given, also if that waits, and nothing else", () => {
+test("includes() is true for every applied update, even a pending one, and for no other", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { updates, random } = someUpdates(seed);
     const doc = new Doc({ client: 1, cleansUp: false });

@@ -26,7 +26,7 @@ const WORD = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]|[\p{L}\p{M}\
  */
 const REACH = 16;
 /** Two paragraphs are unrelated unless they share this part of the shorter one's words. */
-const LEAST_SHARE = 1 / 3;
+const MIN_SHARE = 1 / 3;
 /** The similarity of equal paragraphs without words. It is low, because nobody can have a cursor in their text. */
 const WORDLESS = 0.01;
 
@@ -125,6 +125,6 @@ function wordsIn({ keys, text = "" }: Paragraph): ReadonlySet<string> {
 function similarityOf(one: ReadonlySet<string>, other: ReadonlySet<string>, isEqual: boolean): number {
   let shared = 0;
   for (const word of one) if (other.has(word)) shared++;
-  if (shared < LEAST_SHARE * Math.min(one.size, other.size)) return 0;
+  if (shared < MIN_SHARE * Math.min(one.size, other.size)) return 0;
   return Math.log2(1 + shared + (isEqual ? 1 : shared / (one.size + other.size)));
 }

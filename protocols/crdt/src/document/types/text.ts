@@ -16,7 +16,7 @@ import {
   deleteRange,
   sequenceOf,
   typedTo,
-  typeOn,
+  appendTyped,
   typeText,
 } from "../core/typing.ts";
 import { Draft, type Input, placeOne } from "./draft.ts";
@@ -76,7 +76,7 @@ export class SharedText extends SharedType {
    */
   insert(index: number, text: string, attributes?: Attributes): void {
     const { doc } = this;
-    if (attributes === undefined && typeOn(doc, this.branch, index, wellFormed(text))) return;
+    if (attributes === undefined && appendTyped(doc, this.branch, index, wellFormed(text))) return;
     const list = this.open();
     try {
       checkIndex(index, list.length);

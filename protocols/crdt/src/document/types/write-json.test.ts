@@ -98,7 +98,7 @@ test("a text with an embed is read as a node, so that the embed is not lost", ()
   ]);
 });
 
-test("JSON of the wrong form is refused with its place", () => {
+test("JSON of the wrong form is refused, and the error names its path", () => {
   const editor = new Y.Doc();
   editor.getText("title").insert(0, "Plan");
   assert.throws(() => write(editor, { title: [] }), /"title" must be a string/);

@@ -10,7 +10,7 @@
 import { Reader } from "@quorate/kernel";
 
 import { NONE } from "../core/items.ts";
-import { flagsOf, GC, lengthOf, SKIP, takeContent, takeLength, TOMBSTONE } from "../core/content.ts";
+import { flagsOf, GC, lengthOf, SKIP, takeContent, TOMBSTONE } from "../core/content.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { OF_NEIGHBOURS, OF_PARENT } from "../core/integrate.ts";
 import type { Store } from "../core/store.ts";
@@ -39,38 +39,43 @@ export interface Staged {
  * yet, and are appended to `keys`.
  * @throws DocumentError; `store` is then unchanged.
  */
-export function stage(store: Store, bytes: Uint8Array, keys: string[] = [], mark: Mark = markOf(store)): Staged {
+export function stage(
+  store: Store,
+  bytes: Uint8Array,
+  keys: string[] = [],
+  savepoint: Savepoint = savepointOf(store),
+): Staged {
   try {
     const reader = new Reader(bytes);
     const staged: Staged = { sections: [], keys, deletes: [] };
-    for (let left = takeCount(reader); left > 0; left--) takeSection(store, reader, staged, mark.used === 0);
+    for (let left = takeCount(reader); left > 0; left--) takeSection(store, reader, staged, savepoint.used === 0);
     takeDeletes(store, reader, staged.deletes);
     if (reader.left > 0) throw new DocumentError("malformed", "bytes after the update");
     return staged;
   } catch (error) {
-    withdraw(store, mark);
+    rollBack(store, savepoint);
     throw refusal(error);
   }
 }
 
 /**
- * The sizes of a store before an update is decoded into it. `withdraw` shrinks the store back to them if the update is
+ * The sizes of a store before an update is decoded into it. `rollBack` shrinks the store back to them if the update is
  * rejected.
  */
-export interface Mark {
+export interface Savepoint {
   readonly used: number;
   readonly clients: number;
   readonly roots: number;
   readonly sequences: number;
 }
 
-export function markOf(store: Store): Mark {
+export function savepointOf(store: Store): Savepoint {
   const { used, logs, roots, sequences } = store;
   return { used, clients: logs.length, roots: roots.size, sequences: sequences.length };
 }
 
 /** Removes everything that a rejected update has left in a store. */
-export function withdraw(store: Store, { used, clients, roots, sequences }: Mark): void {
+export function rollBack(store: Store, { used, clients, roots, sequences }: Savepoint): void {
   while (store.used > used) store.release(store.used - 1);
   store.forgetClients(clients);
   for (let id = store.sequences.length - 1; id >= sequences; id--) {
@@ -99,7 +104,7 @@ function takeSection(store: Store, reader: Reader, staged: Staged, isLoading: bo
 function takeStruct(store: Store, reader: Reader, log: ClientLog, clock: number, keys: string[]): number {
   const info = reader.byte();
   const kind = info & 0x1f;
-  if (kind === SKIP) return takeLength(reader);
+  if (kind === SKIP) return takeSmall(reader);
   const item = store.fresh();
   store.client[item] = log.index;
   store.clock[item] = clock;
@@ -109,7 +114,7 @@ function takeStruct(store: Store, reader: Reader, log: ClientLog, clock: number,
     store.list[item] = NONE;
   } else takeOrigins(store, reader, item, info, keys);
   let length: number;
-  if (kind === GC || kind === TOMBSTONE) length = takeLength(reader);
+  if (kind === GC || kind === TOMBSTONE) length = takeSmall(reader);
   else {
     const content = takeContent(reader, kind);
     store.content[item] = content;

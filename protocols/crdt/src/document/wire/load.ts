@@ -6,7 +6,7 @@ import { BlockIndex, INDEXED_FROM } from "../core/block-index.ts";
 import type { Branch, Sequence } from "../core/branch.ts";
 import { NONE, DELETED, KIND } from "../core/items.ts";
 import { flagsOf, FORMAT, GC, isDivisible, lengthOf, STRING, takeContent, TOMBSTONE, TYPE } from "../core/content.ts";
-import { tidy } from "../core/collect.ts";
+import { freeAndJoin } from "../core/collect.ts";
 import { Doc, type DocOptions, type StoredDoc } from "../core/doc.ts";
 import { copyOfBytes } from "./any.ts";
 import { stage } from "./decode.ts";
@@ -101,7 +101,7 @@ class Structure implements StoredDoc {
       store.changes.begin();
       new Pending(store, Infinity, false).apply(stage(store, this.bytes));
       store.changes.settle();
-      tidy(store, false);
+      freeAndJoin(store, false);
       return;
     }
     try {

@@ -17,7 +17,7 @@ interface Section extends Pick<ClientLog, "id" | "next" | "count" | "deleteStamp
 }
 
 /** A document with fewer items is encoded in about a millisecond, which is not worth a second copy in memory. */
-const LEAST_ITEMS = 10_000;
+const MIN_ITEMS = 10_000;
 
 const sections = new WeakMap<ClientLog, Section>();
 
@@ -33,7 +33,7 @@ const sections = new WeakMap<ClientLog, Section>();
  */
 export function encodeCached(doc: Doc): Uint8Array {
   const { store } = doc;
-  if (store.used < LEAST_ITEMS || doc.isWaiting) return doc.encode();
+  if (store.used < MIN_ITEMS || doc.isWaiting) return doc.encode();
   const logs = store.logs.filter(({ next }) => next > 0).toSorted(byIdDescending);
   const all = logs.map((log) => sectionOf(store, log));
   const deleting = all.filter(({ deletes }) => deletes.length > 0);

@@ -96,7 +96,7 @@ test("a loaded document does not depend on the caller's bytes", () => {
   assert.deepEqual(copy.encode(), doc.encode());
 });
 
-test("a document that cannot be opened never passes for an empty one", () => {
+test("a document that cannot be opened is never mistaken for an empty one", () => {
   const broken = new Doc(
     { client: 1 },
     {

@@ -21,7 +21,7 @@ import { takeCount, takeUint, writeUint } from "./wire.ts";
  * The decoded structs and deletions of several updates, not integrated. `items` has each client's item numbers in clock
  * order.
  */
-class Loose {
+class DecodedUpdates {
   readonly store: Store = new Store();
   readonly keys: string[] = [];
   readonly items: Map<ClientLog, number[]> = new Map();
@@ -148,7 +148,7 @@ interface Piece {
  * const update = mergeUpdates([1, 2].map((client) => new Doc({ client }).encode()));
  */
 export function mergeUpdates(updates: readonly Bytes[]): Uint8Array {
-  return new Loose(updates).encode(() => [0, Infinity]);
+  return new DecodedUpdates(updates).encode(() => [0, Infinity]);
 }
 
 /**
@@ -157,22 +157,22 @@ export function mergeUpdates(updates: readonly Bytes[]): Uint8Array {
  * @throws DocumentError `malformed` or `too-large`.
  */
 export function diffUpdate(update: Bytes, stateVector: Bytes): Uint8Array {
-  const loose = new Loose([update]);
+  const decoded = new DecodedUpdates([update]);
   const known = decodeClocks(bytesOf(stateVector));
-  return loose.encode((client) => [known.get(client) ?? 0, Infinity]);
+  return decoded.encode((client) => [known.get(client) ?? 0, Infinity]);
 }
 
 /**
  * Returns an update with only the structs and deletions that lie in the `wanted` clock ranges, which must be sorted.
  */
 export function partOf(update: Bytes, wanted: ReadonlyMap<number, number[]>): Uint8Array {
-  const loose = new Loose([update]);
-  for (const [client, deleted] of loose.deletes) {
+  const decoded = new DecodedUpdates([update]);
+  for (const [client, deleted] of decoded.deletes) {
     const inside = without(deleted, without(deleted, wanted.get(client)));
-    if (inside.length > 0) loose.deletes.set(client, inside);
-    else loose.deletes.delete(client);
+    if (inside.length > 0) decoded.deletes.set(client, inside);
+    else decoded.deletes.delete(client);
   }
-  return loose.encode((client) => wanted.get(client) ?? []);
+  return decoded.encode((client) => wanted.get(client) ?? []);
 }
 
 /**
@@ -181,13 +181,13 @@ export function partOf(update: Bytes, wanted: ReadonlyMap<number, number[]>): Ui
  * @throws DocumentError `malformed` or `too-large`.
  */
 export function stateVectorOf(update: Bytes): Uint8Array {
-  const loose = new Loose([update]);
+  const decoded = new DecodedUpdates([update]);
   const clocks = new Map<number, number>();
-  for (const [log, items] of loose.items) {
+  for (const [log, items] of decoded.items) {
     let next = 0;
     for (const item of items) {
-      if (loose.store.clock[item]! > next) break;
-      next = Math.max(next, loose.store.clock[item]! + loose.store.length[item]!);
+      if (decoded.store.clock[item]! > next) break;
+      next = Math.max(next, decoded.store.clock[item]! + decoded.store.length[item]!);
     }
     if (next > 0) clocks.set(log.id, next);
   }
@@ -204,7 +204,7 @@ type RangesById = ReadonlyMap<number, readonly number[]>;
  * clock.
  */
 export function idsIn(updates: readonly Bytes[]): { readonly structs: RangesById; readonly deletes: RangesById } {
-  const { store, items, deletes } = new Loose(updates);
+  const { store, items, deletes } = new DecodedUpdates(updates);
   const structs = new Map<number, number[]>();
   for (const [log, own] of items) {
     structs.set(

@@ -55,7 +55,7 @@ interface Peer {
 const VERSION = 0;
 const CHANGES = 1;
 
-export class Audience {
+export class Notifier {
   private readonly type: AnyType;
   private readonly state: State;
   private readonly source: Source;
@@ -101,7 +101,7 @@ export class Audience {
   connect(send: Peer["send"]): Connection {
     const peer: Peer = { send, isClosed: false, version: VersionVector.empty, hasMissed: false };
     const writer = new Writer();
-    this.state.markPublished();
+    this.state.markSent();
     versionVectorCodec.write(writer, this.state.version);
     send(messageOf(VERSION, writer.finish()));
     return {
