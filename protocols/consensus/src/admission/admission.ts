@@ -457,8 +457,10 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   protected doVotersAgree(): boolean {
     const { cluster, diskId, memberships } = this.state;
-    const agreeing = this.trusted.filter((each) => isSame(each.memberships, memberships)).map((each) => each.diskId);
-    return this.voters.every((id) => id === diskId || !hasHadDisk(cluster!, id) || agreeing.includes(id));
+    const agreeing = this.trusted.filter((each) => isSame(each.memberships, memberships));
+    return this.voters.every(
+      (id) => id === diskId || !hasHadDisk(cluster!, id) || agreeing.some((each) => each.diskId === id),
+    );
   }
 
   protected membersOfNewGroup(): Configuration {
@@ -555,8 +557,8 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   /** Whether a majority of a group's voters proposes the same id for a member (admission-A9). */
   protected hasMajoritySupport(id: NodeId, { voters }: Configuration): boolean {
-    const others = this.trusted.filter(({ proposedIds }) => proposedIds.includes(id)).map(({ diskId }) => diskId);
-    return 2 * voters.filter((voter) => voter === this.state.diskId || others.includes(voter)).length > voters.length;
+    const supporters = [this.state, ...this.trusted.filter(({ proposedIds }) => proposedIds.includes(id))];
+    return 2 * voters.filter((voter) => supporters.some(({ diskId }) => diskId === voter)).length > voters.length;
   }
 
   // What the reports say.
