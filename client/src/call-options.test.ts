@@ -36,7 +36,7 @@ for (const [server, scheme, start] of [
   ["etcd", "etcd", startNode],
   ["ZooKeeper", "zookeeper", startZooKeeperNode],
 ] as const) {
-  test(`${server}: without a cluster, each call obeys its own options, and knows that it has changed nothing`, async () => {
+  test(`${server}: without a cluster, each call obeys its signal and timeoutMs, and fails with the outcome "never"`, async () => {
     // The client's own timeout would never end a call.
     await using q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: Infinity, logger: new RecordingLogger() });
     const check = async ([name, call]: readonly [string, (typeof CALLS)[string]]): Promise<void> => {
@@ -212,7 +212,7 @@ test("closing a watch ends a loop that is waiting, and its timeout only limits i
   await assert.rejects(q.watch("a", { signal: AbortSignal.abort() }), { code: "cancelled" });
 });
 
-test("the errors of listeners are logged, and their maps go on", async (t) => {
+test("a listener's error is logged, and its live map or discovery keeps updating", async (t) => {
   const logger = new RecordingLogger();
   const q = (await startNode(t)).client({ logger });
   const failure = new Error("no paper");

@@ -143,7 +143,7 @@ test("a run waits until it is due if the clock is set back while its record is b
   assert.deepEqual(wasDue, [true]);
 });
 
-test("a leader runs what its predecessor returns late, and counts it as missed if a later run is due", async (t) => {
+test("a run that an earlier holder gives back unstarted is executed, or counted as missed if a later run is due", async (t) => {
   const q = (await startNode(t)).client();
   const periodMs = 100 * 86_400_000;
   const due = Math.floor(Date.now() / periodMs) * periodMs;
@@ -163,7 +163,7 @@ test("a leader runs what its predecessor returns late, and counts it as missed i
   ]);
 });
 
-test("close waits for a read, and a leader that outlasts it has no result", async (t) => {
+test("close waits for a pending read, and lead resolves to undefined if its work outlasts close", async (t) => {
   const node = await startNode(t);
   const [reader, q] = [node.client(), node.client()];
   assert.deepEqual(await Promise.all([reader.get("none"), reader.close()]), [undefined, undefined]);

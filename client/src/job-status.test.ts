@@ -81,7 +81,7 @@ test("the outcome of a run does not replace the record of a later run", async ()
   assert.equal(await q.get(recordKey("job")), later);
 });
 
-test("a job that repeats interrupted runs looks at another instance's run three times in each ttlMs", async (t) => {
+test("with repeatInterrupted, a job polls another instance's run three times in each ttlMs", async (t) => {
   await using q = connect("memory://looks-often", { logger: new RecordingLogger() });
   await q.put(recordKey("job"), JSON.stringify({ due: 0, missed: 0, state: "claimed" }));
   await q.lock("job", async () => {
@@ -91,7 +91,7 @@ test("a job that repeats interrupted runs looks at another instance's run three 
   });
 });
 
-test("a job that can read but not take its lock reports the end of the outage only when it can", async (t) => {
+test("a job that can read but cannot lock does not log the end of the outage until it gets its lock", async (t) => {
   const logger = new RecordingLogger();
   await using q = connect("memory://read-only", { logger });
   const readOnly = t.mock.method(Holder, "acquire", () => Promise.reject(new QuorateError("unavailable", "read-only")));

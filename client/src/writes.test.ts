@@ -25,7 +25,7 @@ test("without snapshots, two reads of a key at the same time do not hide a chang
   assert.deepEqual(values, ["2", "2"]);
 });
 
-test("a transaction is retried after a slow attempt, and gives up after five", async (t) => {
+test("a conflicting transaction is retried even after a slow attempt, and gives up after five attempts", async (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
   let conflicts = 1;

@@ -17,7 +17,7 @@ testLocks("ZooKeeper on Quorate", startZooKeeperNode);
 testQueues("ZooKeeper on Quorate", startZooKeeperNode);
 testRecipes("ZooKeeper on Quorate", startZooKeeperNode);
 
-test("a key that is no path is refused with the rule", async (t) => {
+test("a key that is not a valid znode path is refused, and the error states the rule", async (t) => {
   const { client } = await startZooKeeperNode(t);
   const rule = /a path without the leading slash, such as a\/b/;
   await assert.rejects(client().put("/a", "1"), { code: "refused", message: rule });

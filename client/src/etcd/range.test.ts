@@ -5,7 +5,7 @@ import { METHODS } from "@quorate/etcd/wire";
 
 import { RANGE } from "./range.ts";
 
-test("the client reads a response to a range as the general codec wrote it", () => {
+test("the hand-written decoder reads a range response that the generated codec has encoded", () => {
   const [key, value] = [Uint8Array.of(1), new Uint8Array(300).fill(2)];
   const kvs = [
     { key, createRevision: 3, modRevision: 2 ** 40, version: 5, value, lease: "f123456789abcdef" },

@@ -5,7 +5,7 @@ import { binaryOf, METHODS } from "@quorate/etcd/wire";
 
 import { TXN } from "./txn.ts";
 
-test("the general codec reads a transaction with values of every length at which a length needs another byte", () => {
+test("the generated codec decodes hand-written transactions at every boundary of a varint length", () => {
   for (const boundary of [0, 2 ** 7, 2 ** 14, 2 ** 21]) {
     for (let length = Math.max(0, boundary - 30); length < boundary + 3; length++) {
       const value = Buffer.alloc(length, "xyz");

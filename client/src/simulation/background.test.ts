@@ -72,7 +72,7 @@ test("background activities log an outage soon, once a minute, and its end", () 
     await Promise.all([q.close(), ended]);
   }));
 
-test("the timeout of an election ends with the first term, and a long timeout outlasts an outage", () =>
+test("lead's timeoutMs limits only the wait for the first term, and a call with a long timeout outlasts an outage", () =>
   simulate(CALM, async ({ cluster }) => {
     const q = cluster.connect({ timeoutMs: 1000 });
     const term = async ({ signal }: { readonly signal: AbortSignal }) => pause(8000).then(() => signal.aborted);

@@ -146,7 +146,7 @@ test("a write of keys that hangs holds up no lock", async (t) => {
   assert.equal(new Set(await writes).size, 10);
 });
 
-test("a full pool with its own parsers lends its settings but not its listeners, and is left alone", async (t) => {
+test("a client on a full pg.Pool copies its settings, but uses none of its connections, parsers or listeners", async (t) => {
   const { address, name, sql } = await start(t);
   const types = { getTypeParser: () => () => "parsed" };
   const pool = new pg.Pool({
@@ -242,7 +242,7 @@ for (const [state, setting] of [
   });
 }
 
-test("with several hosts, a failed write does not draw locks away from their connection", async (t) => {
+test("with several hosts, locks keep their working connection after a write has failed on another", async (t) => {
   const { address, name, server, sql } = await start(t);
   const [{ proxy }, db] = [await behindProxy(t, address), await session(t, address)];
   await using q = connect(withHost(address, proxy.address, new URL(address).host));
@@ -270,7 +270,7 @@ test("only one slow statement at a time runs without a time limit", async (t) =>
   assert.deepEqual(await Promise.all([slow(), slow(), slow()]), ["t", "t", "t"]);
 });
 
-test("with several hosts, urgent queries follow once another host has served a query", async (t) => {
+test("with several hosts, urgent queries switch to a new connection once another query has failed over", async (t) => {
   const { address } = await start(t);
   const { proxy } = await behindProxy(t, address);
   const servers = serversAt(withHost(address, proxy.address, new URL(address).host));
@@ -325,7 +325,7 @@ test("a large batch of cancelled calls leaves its queue in several requests", as
   assert.equal(Math.max(...lists.map((list) => list.split(",").length)), 1000);
 });
 
-test("a watch finds its change behind more changes of other keys than the store lists", async (t) => {
+test("a watch finds its change even if more keys have changed than the store can list", async (t) => {
   const q = (await start(t)).client();
   await Promise.all(Array.from({ length: 600 }, (_, n) => q.put(`k/a${n}`, "")));
   const last = await q.live("k/z");

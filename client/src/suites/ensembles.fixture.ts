@@ -65,7 +65,7 @@ export function testEnsemble(server: string, start: StartServer): void {
       assert.deepEqual(values, ["same", "foreign"]);
     });
 
-    await t.test("a session that lives on keeps no node of a request that was given up", async (t) => {
+    await t.test("a cancelled lock request leaves no znode behind in a session that stays open", async (t) => {
       const proxy = await startProxy(t, address);
       const options = { ttlMs: 20_000 };
       await other.lock("abandoned", () => {});

@@ -34,7 +34,7 @@ export function testLocks(server: string, start: StartServer): void {
     assert.equal((await clients[0]!.locks("jobs")).length, 0);
   });
 
-  test(`${server}: a client can stop to wait for a lock`, async (t) => {
+  test(`${server}: a client can stop waiting for a lock`, async (t) => {
     const { client } = await start(t);
     const [a, b] = [client(), client()];
     await a.lock("jobs", async () => {
@@ -71,7 +71,7 @@ export function testLocks(server: string, start: StartServer): void {
     assert.equal(await b.get("owner"), "b");
   });
 
-  test(`${server}: the error of the work ends the lock and reaches the caller`, async (t) => {
+  test(`${server}: an error of the work releases the lock and reaches the caller`, async (t) => {
     const { client } = await start(t);
     const q = client();
     const failure = new Error("no paper");

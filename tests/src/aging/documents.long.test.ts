@@ -9,7 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import { age, type Workload } from "./aging.ts";
 import { KEYS, VALUE } from "./live-data.ts";
 
-test("documents do not grow", (t) => {
+test("the documents service's memory and disk use stay bounded under steady load", (t) => {
   const begin = async (cluster: Cluster, node: NodeName): Promise<Workload> => {
     /** Connects a new editor, who makes some edits and leaves. */
     const visit = async (name: string, ...edits: readonly ((fields: Y.Map<string>) => unknown)[]): Promise<void> => {

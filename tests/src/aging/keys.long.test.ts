@@ -32,12 +32,12 @@ async function useClient(address: string): Promise<Workload> {
 
 const newName = (count: number, index: number): string => `order-${count}-${index}`;
 
-test("etcd does not grow", (t) => {
+test("etcd's memory and disk use stay bounded under steady load", (t) => {
   const begin = (cluster: Cluster, name: NodeName): Promise<Workload> => useClient(cluster.etcd(name));
   return age(t, { services: "etcd", flags: QUOTAS, begin, afterStep: historyIsDiscarded });
 });
 
-test("ZooKeeper does not grow", (t) => {
+test("ZooKeeper's memory and disk use stay bounded under steady load", (t) => {
   // The servers delete the znode of an unused lock after a minute by default, which is about as long as this test takes.
   const begin = (cluster: Cluster, name: NodeName): Promise<Workload> =>
     useClient(`zookeeper://${cluster.host}:${cluster.base(name) + 3}`);
@@ -69,6 +69,6 @@ async function useCell(endpoint: string): Promise<Workload> {
   return { step, close: () => cell.close() };
 }
 
-test("Chubby does not grow", (t) => {
+test("Chubby's memory and disk use stay bounded under steady load", (t) => {
   return age(t, { services: "chubby", begin: (cluster, name) => useCell(cluster.http(name)) });
 });

@@ -100,7 +100,7 @@ test("Prometheus scrapes the metrics port, and is given no certificate", async (
   assert.match(JSON.stringify(templateIn(objects)), /"name":"metrics","containerPort":2381/);
 });
 
-test("a fourth pod founds nothing, joins the first three, and answers under its DNS names", async (t) => {
+test("a fourth pod joins the first three instead of founding a cluster, and answers under its DNS names", async (t) => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-chart-"));
   const kubelet = new Kubelet(directory);
   t.after(() => kubelet.stop().then(() => fs.rmSync(directory, { recursive: true })));

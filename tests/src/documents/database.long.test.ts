@@ -91,7 +91,7 @@ test("a document can be put back to a backup, and invalid content is refused", a
   await assert.rejects(documents.replace("page", undefined as never), TypeError);
 });
 
-test("a cluster unloads the documents that are closed on all nodes and delivered, and no others", async (t) => {
+test("a cluster unloads only the documents that are closed on all nodes and were delivered to the change hook", async (t) => {
   const table = new Table();
   const change: DocumentsOptions["change"] = (given) => {
     if (given.document === "undelivered") throw new Error("the database is down");
@@ -150,7 +150,7 @@ test("options that would lose documents are refused", async () => {
   await assert.rejects(Documents.start({ dataDir: newDirectory(), flags }), /needs the load and change hooks/);
 });
 
-test("a line in the data directory allows a new hook and its rollback, and members with different hooks warn", async (t) => {
+test("the file document-hooks allows adding a hook and rolling it back, and members with different hooks warn", async (t) => {
   const members = { n1: `${ownAddress()}:7501`, n2: `${ownAddress()}:7501` };
   const [place, load] = [{ name: "n1", members, dataDir: newDirectory() }, () => ({ text: "row" })];
   const [old, other] = await Promise.all([start(t, place), start(t, { name: "n2", members, dataDir: newDirectory() })]);

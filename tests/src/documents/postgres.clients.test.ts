@@ -334,7 +334,7 @@ test("an edit whose commit is not reported is not acknowledged, and is stored on
   assert.equal(await near.content.text("page"), "once");
 });
 
-test("the database refuses an edit that a revocation has overtaken on its way", async (t) => {
+test("the database refuses a delayed edit that arrives after the user's access was revoked", async (t) => {
   const { database, behindProxy, sql } = await newDatabase();
   const [far, near] = [await behindProxy(t), await startInstance(t, { database })];
   const ann = await far.open("page");

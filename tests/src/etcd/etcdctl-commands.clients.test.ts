@@ -88,7 +88,7 @@ test("etcdctl with three members", (t) =>
     await t.test("lock runs its command after the holder has ended", () => lock(clients));
     await t.test("elect makes the next candidate the leader", () => elect(clients));
     await t.test("make-mirror copies keys and their changes", () => mirror(clients, cluster));
-    await t.test("alarm disarm admits writes again", () => disarm(clients, cluster));
+    await t.test("alarm disarm allows writes again", () => disarm(clients, cluster));
     // This subtest must come last, because it enables authentication.
     await t.test("user passwd replaces the password", () => passwd(clients));
   }));

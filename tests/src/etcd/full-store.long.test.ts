@@ -25,7 +25,7 @@ function probes(): readonly (readonly ["http" | "etcd", string])[] {
   ];
 }
 
-test("all members report that they are full, and pass the probes of the deployments", () =>
+test("all members of a full store report NOSPACE, but pass the probes in the deployment files", () =>
   withCluster(
     { services: "etcd", flags: ["--quota-bytes", String(QUOTA), "--auto-compaction-retention", "0"] },
     async (cluster) => {

@@ -194,7 +194,7 @@ test("a member that removes itself responds, and exits with status 0", async (t)
   await a.hasData();
 });
 
-test("a member keeps data that is not below `member`, and warns", async (t) => {
+test("a member keeps using data that lies directly in --data-dir instead of member/, and warns", async (t) => {
   const [a, b] = await found(t);
   await b.kill();
   b.moveDataUp();
@@ -353,7 +353,7 @@ test("a forced cluster does not run beside the old one", async (t) => {
   await b.hasData();
 });
 
-test("a forced member without entries or addresses does not stop the others", async (t) => {
+test("--force-new-cluster on a member without log entries or saved addresses does not stop the others", async (t) => {
   const [a, b, c] = await foundThree(t);
   await a.kill();
   await b.hasData();
@@ -376,7 +376,7 @@ test("a forced member without entries or addresses does not stop the others", as
   for (const machine of [b, c]) await machine.hasData();
 });
 
-test("members of the first cluster exit after a second loss, too", async (t) => {
+test("members of the original cluster exit even after --force-new-cluster was used twice", async (t) => {
   const [a, b, c] = await foundThree(t);
   for (const machine of [b, c, a]) await machine.kill();
   a.start(listOf(a, b, c), FORCE);

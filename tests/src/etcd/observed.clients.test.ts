@@ -125,7 +125,7 @@ test("etcdctl continues to watch on the stream on which another watch was refuse
     watcher.kill();
   }));
 
-test("a full store takes deletions and no transaction that could write, until it is compacted", () =>
+test("a full store accepts deletions, but no transaction that could write, until it is compacted", () =>
   withCluster({ flags: ["--quota-bytes", "8388608", "--auto-compaction-retention", "0"] }, async (cluster) => {
     const etcdctl = new Etcdctl(cluster.etcd("n1"));
     const value = "x".repeat(1_000_000);

@@ -128,7 +128,7 @@ class Machines {
   }
 }
 
-test("only the program and the data change in a move from etcd to Quorate and back", async (t) => {
+test("a migration from etcd to Quorate and back needs no change to the configuration or the clients", async (t) => {
   const machines = new Machines(t);
   const { etcdctl } = machines;
   await machines.start(etcdProgram("etcd"));

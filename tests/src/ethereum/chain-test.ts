@@ -18,7 +18,7 @@ const NAMES = ["n1", "n2", "n3", "n4"] as const;
  *   a transaction.
  */
 export function testChain(kind: string, confirmations: number): void {
-  void test(`clients use a chain by ${kind} while each validator is killed`, async (t) => {
+  void test(`clients use a ${kind} chain while each validator is killed`, async (t) => {
     const project = new HardhatProject(t);
     const token = await project.compileToken();
     // The test counts blocks while a node is down, so the chain must grow without transactions too.

@@ -36,7 +36,7 @@ async function succeeds(...words: readonly string[]): Promise<void> {
 }
 
 for (const kind of ["bft", "proof-of-stake", "proof-of-authority", "proof-of-work"]) {
-  test(`by ${kind}, a chain continues from an earlier build's directory, and its backup can be restored`, async (t) => {
+  test(`a ${kind} chain continues from an earlier build's directory, and its backup can be restored`, async (t) => {
     const options = chainBy(kind, { names: ["n1"], flags: ["--checkpoint-bytes", "65536"] });
     const folder = await storedFolder(t, `earlier-chain-by-${kind}`, (written) =>
       withCluster(options, async (cluster) => {

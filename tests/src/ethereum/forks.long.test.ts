@@ -59,7 +59,7 @@ async function grows(client: Client, blocks: bigint): Promise<void> {
   await until(`the node has block ${goal}`, async () => (await client.getBlockNumber()) >= goal);
 }
 
-test("by work, both sides grow, and a transaction of the shorter one is removed, pending and included again", async (t) => {
+test("under proof of work, both sides of a partition grow, and a transaction on the shorter fork is included again", async (t) => {
   const [cluster, loser, winner] = await start(t, "proof-of-work", 2);
   await cluster.cut("n1");
   const logs = await loser.createEventFilter();
@@ -92,7 +92,7 @@ test("by work, both sides grow, and a transaction of the shorter one is removed,
   assert.ok((await loser.getFilterChanges({ filter: pending })).includes(hash), "it was back in the pool");
 });
 
-test("by stake, two halves finalize nothing, and a transaction waits until they are healed", async (t) => {
+test("under proof of stake, the halves of a partition finalize nothing, and a transaction waits until it heals", async (t) => {
   const [cluster, one, other] = await start(t, "proof-of-stake", 4);
   await until("the chain has begun", async () => (await one.getBlockNumber()) > 0n);
   await cluster.cut("n1", "n2");
@@ -111,7 +111,7 @@ test("by stake, two halves finalize nothing, and a transaction waits until they 
   assert.ok((await finalized(other)).number >= blockNumber);
 });
 
-test("by authority, a minority stops while the majority grows, and follows it after the heal", async (t) => {
+test("under proof of authority, a minority stops while the majority grows, and follows it once the partition heals", async (t) => {
   const [cluster, minority, majority] = await start(t, "proof-of-authority", 3);
   await cluster.cut("n1");
   const cut = latestTimestamp();

@@ -19,7 +19,7 @@ function blockAt(cluster: Cluster, name: NodeName, height: number): Promise<stri
   });
 }
 
-test("by authority, a founder replaces its disk, and after the loss of all disks the chain continues from a backup", async () => {
+test("under proof of authority, a founder replaces its disk, and the chain continues from a backup after losing all disks", async () => {
   await withCluster(chainBy("proof-of-authority", { flags }), async (cluster) => {
     const second = await blockAt(cluster, "n2", 2);
     await cluster.kill("n2");
@@ -52,7 +52,7 @@ test("by authority, a founder replaces its disk, and after the loss of all disks
   });
 });
 
-test("by authority, founders begin after quorate init, and all of them sign", async () => {
+test("under proof of authority, founders begin after quorate init, and all of them sign", async () => {
   const prepare = (cluster: Cluster): void => {
     // Setting the chain up declares it new for all nodes at once. Replace that by what each operator would do.
     chainBy("proof-of-authority").flagsOf!("n1", cluster);

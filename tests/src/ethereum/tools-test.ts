@@ -18,7 +18,7 @@ const CREATEX = "0xba5Ed099633D3B313e4D5F7bdc1305d3c28ba5Ed";
 const DEADLINE_MS = 200_000;
 
 export function testTools(kind: string): void {
-  void test(`Solidity tools use a chain by ${kind} while a validator is killed`, (t) => {
+  void test(`Solidity tools use a ${kind} chain while a validator is killed`, (t) => {
     return withCluster(chainBy(kind), async (cluster) => {
       const chain = new ObservedChain(cluster);
       await Promise.all([

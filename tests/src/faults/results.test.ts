@@ -31,7 +31,7 @@ test("a client's lines are summed up", () => {
   });
 });
 
-test("a cell is lost by one more lost session or leadership, by clearly more failed calls, or by not recovering", () => {
+test("a result counts as worse with one more lost session or leadership, clearly more failed calls, or no recovery", () => {
   assert.equal(verdict({ lostSessions: 1 }, { failedCalls: 50 }), "worse");
   assert.equal(verdict({ lostLeaderships: 1 }, {}), "worse");
   assert.equal(verdict({ hasRecovered: false }, { lostSessions: 1 }), "worse");
@@ -41,7 +41,7 @@ test("a cell is lost by one more lost session or leadership, by clearly more fai
   assert.equal(verdict({}, { failedCalls: 6 }), "better");
 });
 
-test("the page names the cells that Quorate loses", () => {
+test("the report names the cases in which Quorate does worse", () => {
   const lost = { date: "2027-01-01", quorate: { ...CALM, failedCalls: 9 }, original: CALM };
   const page = report({ "go/kill/leader/5s": lost });
   assert.match(page, /worse in 1: `go\/kill\/leader\/5s`/);

@@ -82,7 +82,7 @@ async function damage(cluster: Cluster, keysOf: (index: number) => readonly (num
   }
 }
 
-test("members that have each lost other values fetch only those, for a get, a command, a range, a hash and a backup", () =>
+test("members with different damaged values fetch only those, for a get, a command, a range, a hash and a backup", () =>
   withCluster({ flags: NO_SCRUB }, async (cluster) => {
     await fill(cluster);
     await damage(cluster, (index) => [0, 10, 20, 30, 140].map((key) => key + index));
@@ -266,7 +266,7 @@ test("a member that finds its votes damaged at a start sets its data aside and r
     assert.ok(hasSetAside(cluster, "n3"));
   }));
 
-test("without a good copy only that key fails, by its name, and backup and recover omit it when they are told to", () =>
+test("a value without a good copy fails only its own key, and backup and recover skip it with --omit-damaged", () =>
   withCluster({ flags: NO_SCRUB }, async (cluster) => {
     await fill(cluster);
     await damage(cluster, () => [7, 8]);

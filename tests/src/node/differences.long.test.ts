@@ -76,7 +76,7 @@ const PUT = { key: btoa("k"), value: btoa("right") };
 const GET = { key: btoa("k"), serializable: true };
 const ROLE = { name: "reader" };
 
-test("two versions serve together, a member can go back, and the feature follows the last upgrade", (t) =>
+test("two releases serve together, a member can be downgraded, and a new feature works once the last member is upgraded", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const load = new Load(cluster);
     const change = async (name: NodeName, release: Release): Promise<void> => {
@@ -121,7 +121,7 @@ test("a member stops the service at an unknown command, and continues there afte
     await agree(cluster);
   }));
 
-test("a member that the majority contradicts fetches a snapshot", () =>
+test("a member whose state digest differs from the majority's fetches a snapshot", () =>
   withOther(NAMES, "faulty", async (cluster) => {
     await call(cluster, "n1", "kv/put", PUT);
     await shows(cluster, "n3", "/metrics", /^quorate_events_total\{.*type="discarded"\} 1$/m);
@@ -132,7 +132,7 @@ test("a member that the majority contradicts fetches a snapshot", () =>
     await agree(cluster);
   }));
 
-test("two members that differ show it and serve no client, until an operator chooses", () =>
+test("two members with diverged states report it and serve no client, until an operator chooses one", () =>
   withOther(["n1", "n2"], "faulty", async (cluster) => {
     const watch = await post(cluster, "n2", "watch", { create_request: { key: btoa("other") } });
     await call(cluster, "n1", "kv/put", PUT);
@@ -203,7 +203,7 @@ async function refresh(endpoint: string, group: string): Promise<boolean> {
   return (await callOperation(endpoint, "/consensus/refresh", { group }, options)).type === "done";
 }
 
-test("all members have the quota that a majority was given", () =>
+test("all members enforce the quota with which a majority is configured", () =>
   withServers(new Cluster({ services: "etcd" }), async (cluster) => {
     const has = (name: NodeName, bytes: number) =>
       shows(cluster, name, "/status", new RegExp(`"maxBytes":${bytes}\\b`));

@@ -108,7 +108,7 @@ test("the only founder of a cluster that has grown rejoins it after losing its d
     assert.deepEqual(setAside(cluster), []);
   }));
 
-test("a node that founds a cluster by itself is never one of several members", () =>
+test("a node that was started without --cluster refuses to be one of several members", () =>
   withServers(new Cluster({ ...REJOINING, names: ["n1"], initializes: false }), async (cluster) => {
     const alone = { "--cluster": undefined, "--port-base": String(cluster.base("n1")) };
     cluster.launch("n1", alone);

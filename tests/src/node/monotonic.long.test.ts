@@ -146,7 +146,7 @@ function readOnlySession(t: TestContext, cluster: Cluster): Promise<RawClient> {
   return until("a session is open", () => RawClient.connect(t, cluster.base("n1") + 3, options));
 }
 
-test("the other services of a member that restarts alone show nothing either, except in ZooKeeper's read-only mode", (t) => {
+test("a member that restarts alone serves no reads in its other services either, except in ZooKeeper's read-only mode", (t) => {
   const services = "zookeeper,chubby,documents";
   const flags = ["--zookeeper-local-sessions", "on", "--zookeeper-tick-ms", "500"];
   return withCluster({ services, flags }, async (cluster) => {

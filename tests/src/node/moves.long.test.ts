@@ -81,7 +81,7 @@ testOnEngines(
     }),
 );
 
-test("a node killed during a move and one that was paused reach the same generation as the others", (t) =>
+test("a node that is killed or paused during a change of engine reaches the same generation as the others", (t) =>
   withCluster({ engine: "raft" }, async (cluster) => {
     const load = new Load(cluster);
     load.start();
@@ -119,7 +119,7 @@ test("a node killed during a move and one that was paused reach the same generat
     await agree(cluster);
   }));
 
-test("after a move a node joins and votes, and one that was down catches up", (t) =>
+test("after a change of engine, a new node joins and votes, and one that was down catches up", (t) =>
   withCluster({ engine: "raft", flags: ["--checkpoint-bytes", "65536"] }, async (cluster) => {
     const load = new Load(cluster);
     load.start();
@@ -160,7 +160,7 @@ test("after a move a node joins and votes, and one that was down catches up", (t
     t.diagnostic(await load.check(there));
   }));
 
-test("an invalid move is rejected with the reason", () =>
+test("an invalid change of engine is rejected with the reason", () =>
   withCluster({ engine: "raft" }, async (cluster) => {
     await assert.rejects(
       consensus(cluster, "move", "etcd", "--to", "viewstamped"),

@@ -35,7 +35,7 @@ function limitHeap(t: TestContext, megabytes: number): void {
   t.after(() => delete process.env["NODE_OPTIONS"]);
 }
 
-test("etcd serves while a call checks pairings, which ends at its time limit", () =>
+test("etcd keeps serving while a slow eth_call runs into its time limit", () =>
   withCluster({ names: ALONE, services: "etcd,ethereum" }, async (cluster) => {
     let answer: string | undefined;
     // This call would take about twelve seconds to execute.

@@ -118,7 +118,7 @@ test("the default quota follows the memory limit, members agree on one, and a me
     await prints(cluster, "doctor", shortage, /^ok +settings/m);
   }));
 
-test("status names a member that lacks a setting which restricts clients", () =>
+test("status names a member that lacks an access control setting which the others have", () =>
   withServers(new Cluster({ services: "etcd,documents" }), async (cluster) => {
     const key = path.join(cluster.directory, "documents.key");
     fs.writeFileSync(key, "k".repeat(64));

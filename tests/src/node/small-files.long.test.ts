@@ -36,7 +36,7 @@ const FILES = [
   "kept-settings.json.copy",
 ];
 
-test("a node mends each of its small files, and keeps its log", (t) => {
+test("a node repairs each of its small files, and keeps its log", (t) => {
   // A node has the file kept-settings.json only if a flag restricts its clients.
   const tokens = path.join(temporaryDirectory(t), "tokens");
   fs.writeFileSync(tokens, `app ${"t".repeat(32)}\n`);

@@ -30,7 +30,7 @@ async function ctimeAheadMs(t: TestContext, cluster: Cluster, name: NodeName): P
   return body.long() - Date.now();
 }
 
-test("a member that starts with a wrong clock is named, and changes neither the time of a log nor tokens", (t) => {
+test("a member that starts with a wrong clock is reported, and affects neither the cluster time nor the validity of tokens", (t) => {
   const prepare = (cluster: Cluster): void => cluster.setClock("n3", HOUR_MS);
   const flags = ["--etcd-clients-are-operators"];
   return withCluster({ services: "etcd,zookeeper", flags, prepare }, async (cluster) => {

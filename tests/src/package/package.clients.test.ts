@@ -121,7 +121,7 @@ test("arethetypeswrong finds no fault", async () => {
   await installed.succeeds(`node ${TOOLS}/.bin/attw quorate-*.tgz`);
 });
 
-test("a node replaces an etcd", async (t) => {
+test("the guide's commands start a node that etcdctl can use in place of etcd", async (t) => {
   const host = ownAddress();
   const [serve = "", ...etcdctl] = exampleOf("Replace an etcd", "docs/start/package.md").trim().split("\n");
   const node = installed.start(`env QUORATE_HOST=${host} ${serve.replace("npx ", "")}`);

@@ -189,7 +189,7 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
       await cluster.agree("q2 alive, q4 left, r1 alive, r3 alive", ["r1", "q2", "r3"]);
     }));
 
-  test("of the -retry-join addresses that have left and started again, ours return, and HashiCorp's stay out", () =>
+  test("after a -retry-join seed has left and restarted, a quorate agent is joined again, and a serf agent is not", () =>
     SerfCluster.with(async (cluster) => {
       await cluster.start("r", "r1", LOCAL);
       await cluster.start("q", "q2", LOCAL);

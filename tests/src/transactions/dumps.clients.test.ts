@@ -184,7 +184,7 @@ function flushes(): Promise<unknown> {
   return rowsAt(source, "SHOW GLOBAL STATUS LIKE 'Com_flush'");
 }
 
-test("if the database is last, the guide's dump locks and loses nothing, and the log has only committed rows", async (t) => {
+test("if the database is the last participant, the guide's dump takes no lock and loses nothing, and the binary log has only committed rows", async (t) => {
   await reset(t);
   const flushed = await flushes();
   await using shop = new Shop({ orders, stock });
@@ -214,7 +214,7 @@ test("if the database prepares, there is one warning, and a dump that begins whi
   assert.match(shop.warnings[0]!, /^stock: .*change feed.*dump.*list it last/);
 });
 
-test("if it prepares, a dump under load loses sales, and the log has rows that never commit, as the guide says", async (t) => {
+test("if the database prepares, a dump under load loses sales, and the binary log has rows that never commit, as the guide says", async (t) => {
   await reset(t);
   await using shop = new Shop({ stock, orders });
   assert.ok((await dumpAndRestore(t, shop)).some((count) => count > 0));

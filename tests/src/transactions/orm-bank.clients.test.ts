@@ -21,7 +21,7 @@ const BURST = 20;
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
 
-test("a bank with two ORMs keeps its sum while its copies and databases are killed, with PostgreSQL last", (t) =>
+test("a bank with two ORMs keeps its sum while its instances and databases are killed, with PostgreSQL last", (t) =>
   killAndAudit(t, new OrmBank(["savings", "loans", "checking"])));
 
 test("it also keeps its sum with MariaDB last", (t) => killAndAudit(t, new OrmBank(["checking", "savings", "loans"])));

@@ -63,7 +63,7 @@ async function contentAt(t: TestContext, ensemble: Ensemble, id: number): Promis
   return [replies[1]!.body.binary(), replies[2]!.body.binary(), replies[3]!.code];
 }
 
-test("two of three servers begin with the later files, and a third that is ahead of both gets their tree", async (t) => {
+test("two of three servers found the ensemble on the newer of their trees, and a third that is ahead of both adopts it", async (t) => {
   const { ensemble, assertVersion } = prepare(t, [1, 2, 3]);
   for (const id of [1, 2]) ensemble.launch(id);
   await assertVersion(2, 1, 2);
@@ -72,7 +72,7 @@ test("two of three servers begin with the later files, and a third that is ahead
   await assertVersion(2, 3);
 });
 
-test("a tree that two of five servers share survives its first holder and a restart, and waits for a majority", async (t) => {
+test("a fetched tree survives a restart and the loss of its source, and serves once a majority of five servers runs", async (t) => {
   const { ensemble, logs, assertVersion } = prepare(t, [1, 4, 2, 3, 0]);
   for (const id of [1, 2]) ensemble.launch(id);
   await logs(1, /this server has copied it/);
@@ -139,7 +139,7 @@ test("with certificates and passwords, only a server with both gets the converte
   await assertVersion(2, 1, 2);
 });
 
-test("ZooKeeper's files are never passed over, neither by empty servers nor by a server that comes late", async (t) => {
+test("an ensemble that begins without a server's ZooKeeper data never discards that data silently", async (t) => {
   const { ensemble, logs } = prepare(t, [1, 1, 1]);
   for (const id of [2, 3]) rmSync(path.join(ensemble.dataDir(id), "version-2"), { recursive: true });
   ensemble.launch(1);

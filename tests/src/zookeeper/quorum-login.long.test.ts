@@ -95,7 +95,7 @@ test("a server with a wrong password is rejected in both directions", async (t) 
   assert.match(await ensemble.word(3, "srvr"), /not currently serving/);
 });
 
-test("a server completes no handshake with a port that shows a certificate instead", async (t) => {
+test("a server that uses a password completes no handshake with a port that only has a certificate", async (t) => {
   const ensemble = prepare(t);
   const { host } = ensemble;
   const failed = new Map<number, unknown>();

@@ -48,7 +48,7 @@ test("a single server does not serve beside an ensemble that two new servers hav
   assert.match(ensemble.log(1), /the servers 2, 3 have formed a different ensemble/);
 });
 
-test("two empty disks make no quorum, until the last server is recovered", async (t) => {
+test("two servers with empty disks and one with data have no quorum until quorate recover is run on the latter", async (t) => {
   const ensemble = await Operated.start(t, 3);
   await ensemble.keepsAll([1]);
   await Promise.all([2, 3].map((id) => ensemble.kill(id)));
@@ -84,7 +84,7 @@ test("a survivor without the other servers' lines names the command that recover
   await ensemble.keepsAll([1]);
 });
 
-test("a server moves before the others are restarted, and all move at once", async (t) => {
+test("one server changes its address in a rolling restart, and then all servers change theirs at once", async (t) => {
   const ensemble = await Operated.start(t, 3);
   const moved = (id: number): string => ensemble.member(id === 3 ? 6 : id);
   await ensemble.roll([3, 1, 2], THREE, moved);

@@ -11,7 +11,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { FIVE, Operated, THREE } from "./operated-ensemble.ts";
 
-test("three servers become five, and five become three with further four-letter words", async (t) => {
+test("rolling restarts grow an ensemble from three servers to five, and shrink it again while changing another setting", async (t) => {
   const ensemble = await Operated.start(t, 3);
   await ensemble.roll([4, 5, 1], FIVE);
   await ensemble.logs(1, /lists the servers 1, 2, 3, 4, 5, but the members are 1, 2, 3, 4 \(observer\)/);

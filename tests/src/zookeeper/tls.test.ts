@@ -11,7 +11,7 @@ import { Authority } from "@quorate/testkit/authority";
 const HOST = "127.0.0.1";
 const NO_AUTH = -102;
 
-test("a client with the certificate that a list names may write, another one may not", async (t) => {
+test("a client whose certificate is in a node's ACL may write, and another client may not", async (t) => {
   const authority = new Authority("authority");
   const trust = { ca: authority.pem };
   const { server } = await serve(t, { superUsers: new Set(["x509:CN=admin"]) });

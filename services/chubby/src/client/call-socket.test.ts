@@ -7,7 +7,7 @@ import { type WebSocket, WebSocketServer } from "ws";
 
 import { CallSocket } from "./call-socket.ts";
 
-test("a node that falls silent while a KeepAlive waits is left, although it has answered a later call", async (t) => {
+test("the client gives up on a node that falls silent during a KeepAlive, even if it has answered a later call", async (t) => {
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());
   server.on("connection", (client) => client.once("message", () => client.send("[2,200,{}]")));

@@ -158,7 +158,7 @@ test("calls for the same lock in one client share it, and are given up one by on
   assert.equal(await second, lock);
 });
 
-test("a lock that is released after it was acquired again is not held", async (t) => {
+test("a release also ends the lock that a second, concurrent acquire returns", async (t) => {
   const { client } = await setUp(t);
   const file = await client().open("/x", { create: "may" });
   const lock = await file.acquire();
@@ -175,7 +175,7 @@ test("a lock that is granted while the session is in jeopardy is returned when i
   assert.ok((await file.acquire()).isHeld);
 });
 
-test("a lost lock ends when its file gets the next one, even if the event has not arrived", async (t) => {
+test("acquiring a lock again ends the lost lock before it, even if the event about the loss has not arrived", async (t) => {
   const cell = (await setUp(t)).client();
   const file = await cell.open("/x", { create: "may" });
   const lost = await file.acquire();
@@ -351,7 +351,7 @@ test("delayed copies of an open and a write do not overwrite the value of the lo
   assert.equal(textOf(await next.read("/x")), "next");
 });
 
-test("an open succeeds if the repetition of another one overtakes it", async (t) => {
+test("an open succeeds even if the retry of another open overtakes it", async (t) => {
   const cell = (await setUp(t)).client();
   await cell.connect();
   const master = masterOf(cell);
@@ -414,7 +414,7 @@ test("ACLs apply to clients with tokens", async (t) => {
   }
 });
 
-test("a wait for a held lock ends as busy, and a call that shares its file goes on", async (t) => {
+test("a lock call that times out rejects as busy, and another call for the same lock keeps waiting", async (t) => {
   const { client } = await setUp(t);
   const [holder, other] = [client(), client()];
   const held = await holder.lock("/x");
@@ -490,7 +490,7 @@ test("close does not wait beyond its timeout for the master to end the session",
   answer();
 });
 
-test("closing a lock that was released leaves a later one alone", async (t) => {
+test("closing a released lock does not release a later lock on the same file", async (t) => {
   const file = await (await setUp(t)).client().open("/a", { create: "may" });
   const first = await file.acquire();
   await first.release();

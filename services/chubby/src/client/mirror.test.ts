@@ -11,7 +11,7 @@ import { Cells } from "./cells.ts";
 import { Chubby } from "./chubby.ts";
 import { Mirror } from "./mirror.ts";
 
-test("a directory is mirrored to another cell, and both have names", async (t) => {
+test("a directory is mirrored to another cell, and can be read under /ls/CELL in both", async (t) => {
   const [eu, us] = await Promise.all([startCell(t), startCell(t)]);
   const connect = (endpoint: string): Chubby => {
     const client = new Chubby({ endpoints: [endpoint], settings: SETTINGS });

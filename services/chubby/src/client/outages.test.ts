@@ -251,7 +251,7 @@ test("closing a broken lock leaves the client's newer lock, and its wait for one
   assert.ok(send.mock.calls.every(({ arguments: [name] }) => name !== "close"));
 });
 
-test("a call that joins the beginning of a session waits for its own time", async (t) => {
+test("a call that waits for a session which another call began has its own timeout", async (t) => {
   const { cell } = await setUp(t, { timeoutMs: 60_000 });
   let skippedMs = 0;
   const now = performance.now.bind(performance);
@@ -369,7 +369,7 @@ test("a grant from before a failover is not trusted", async (t) => {
   await assert.rejects(acquiring, { reason: "lockLost" });
 });
 
-test("a check that is answered late does not end a newer lock", async (t) => {
+test("a late answer to the check of an earlier lock does not end a newer lock", async (t) => {
   const { cell } = await setUp(t);
   const file = await cell.open("/x", { create: "may" });
   await file.acquire();

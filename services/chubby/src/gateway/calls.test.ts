@@ -9,20 +9,20 @@ function faultOf(rights: readonly string[]): string {
   return typeof call === "string" ? call : "";
 }
 
-test("a call cannot name more rights than exist", () => {
+test("a call with more entries in rights than there are rights is invalid", () => {
   const rights = ["read", "write", "change"];
   assert.equal(faultOf(rights), "");
   assert.match(faultOf([...rights, "read"]), /"rights"/);
 });
 
-test("a call is read up to its first fault", () => {
+test("the validation of a call stops at the first invalid field", () => {
   const rights = ["none"];
   const get = () => assert.fail("the next right was read");
   Object.defineProperty(rights, 1, { get, enumerable: true });
   assert.match(faultOf(rights), /"rights.0"/);
 });
 
-test("a KeepAlive has a session, an epoch and a number, and nothing unknown", () => {
+test("a KeepAlive with a missing, negative or unknown field is invalid", () => {
   const sent = { session: "s", epoch: 1, seen: 0 };
   const leftMs = Number.MAX_SAFE_INTEGER;
   assert.deepEqual(readCall("keepAlive", sent, []), { type: "keepAlive", ...sent, leftMs });

@@ -52,7 +52,7 @@ test("concurrent writes exceed the quota by at most one of them", async (t) => {
 });
 
 test(
-  "writes that wait for a cache count until they end, also without their connection",
+  "writes that wait for a cache invalidation count towards the quota, even after their connection has closed",
   { timeout: 20_000 },
   async (t) => {
     const endpoint = await startCell(t, { quotaBytes, settings });

@@ -8,7 +8,7 @@ import { TestCluster } from "./harness.fixture.ts";
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
 const MIB = 1 << 20;
 
-test("large values count only for the quota of the whole state, and keys also for that on memory", async (t) => {
+test("large values count only towards the total quota, while keys also count towards the memory quota", async (t) => {
   const cluster = await TestCluster.start(["n1"], { quotaBytes: 8 * MIB, quotaMemoryBytes: MIB });
   t.after(() => cluster.close());
   const client = cluster.client(await cluster.leader());

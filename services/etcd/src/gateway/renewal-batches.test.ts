@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { RenewalBatches } from "./renewal-batches.ts";
 
-test("periodic renewals are submitted together, and the first of a stream or a quick one at once, after them", () => {
+test("periodic lease renewals are batched, while a stream's first renewal or a rapid one flushes the batch at once", () => {
   let now = 0;
   const timers = new Set<() => void>();
   const after = (_: number, task: () => void) => {

@@ -88,7 +88,7 @@ test("an alarm that is raised holds on all members until it is disarmed", async 
   }
 });
 
-test("the whole store has a hash, and there is no version to downgrade to", async () => {
+test("Hash covers the whole store, and Downgrade accepts no version", async () => {
   await members(follower, true);
   const hash = (client: EtcdClient) => client.call(METHODS.hash, {});
   assert.equal((await hash(leader)).hash, (await hash(follower)).hash);

@@ -77,7 +77,7 @@ async function start(t: TestContext, requestTimeoutMs: number) {
   return { cluster, member, stopOthers, startOthers };
 }
 
-test("a write outlasts a loss of the quorum and the request timeout, while reads pass it on the same connection", async (t) => {
+test("a write waits out a loss of quorum beyond the request timeout, while serializable reads on its connection are answered", async (t) => {
   const { cluster, member, stopOthers, startOthers } = await start(t, 2000);
   const client = new Connection(t, member);
   await until("a write succeeds", async () => (await client.call("Put")) === "ok");
@@ -111,7 +111,7 @@ test("a member that stops ends the calls that wait for a quorum", async (t) => {
   assert.equal(await waiting, "14 etcdserver: server stopped");
 });
 
-test("a member that has started without a majority is live, but answers no handshake", async (t) => {
+test("a member that starts without a majority passes the liveness probe, but completes no HTTP/2 handshake", async (t) => {
   const { cluster, member: stopped, stopOthers, startOthers } = await start(t, 500);
   await stopOthers();
   await cluster.stop(stopped);

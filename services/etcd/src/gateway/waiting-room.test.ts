@@ -67,7 +67,7 @@ test("calls outlast the request timeout if they have a deadline, and go on in or
   assert.equal(room.bytes, 0);
 });
 
-test("a call of the Go client is handed back after a thirtieth of its deadline, or after the request timeout", () => {
+test("a waiting call of the Go client gets DEADLINE_EXCEEDED after a thirtieth of its deadline, or at the request timeout", () => {
   const { events, after, hold } = cutOff();
   hold("soon", { ...GO, "grpc-timeout": "15S" }).onCancel = () => events.push("cleaned up");
   hold("late", { ...GO, "grpc-timeout": "1H" });
@@ -77,7 +77,7 @@ test("a call of the Go client is handed back after a thirtieth of its deadline, 
   assert.deepEqual(after(TIMEOUT_MS - 500), ["late: deadlineExceeded", "endless: deadlineExceeded"]);
 });
 
-test("nothing goes on while the state must not be shown, and then a read does not wait behind a write", () => {
+test("all calls wait while the member has a read fault, and afterwards a read does not queue behind a write", () => {
   const { group, after, hold, connect } = cutOff();
   group.readFault = "it has not caught up";
   connect();

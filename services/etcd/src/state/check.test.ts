@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { isSerializable } from "./check.ts";
 import type { RequestOp, TxnRequest } from "../wire/kv.ts";
 
-test("a transaction may be stale only if it has reads, and each of them has asked for that", () => {
+test("a transaction is serializable only if it has reads, and all of them are serializable", () => {
   const read = (serializable: boolean) => ({ type: "range", range: { serializable } }) as RequestOp;
   const txn = (success: RequestOp[], failure: RequestOp[]): TxnRequest => ({ compare: [], success, failure });
   assert.equal(isSerializable(txn([read(true)], [read(true)])), true);

@@ -53,7 +53,7 @@ test("the state without its large values is small, and is written without readin
   assert.equal(read.mock.callCount(), 0);
 });
 
-test("a compaction releases a large value also among many keys that stay", () => {
+test("a compaction frees a superseded large value even in a segment of mostly live keys", () => {
   const store = filled(1000);
   run(store, put("k500", "small"), put("last"));
   run(store, compact(store.revision));
@@ -87,7 +87,7 @@ test("stores with different references have the same digest, hash and pairs", ()
   assert.deepEqual(listed(other), [`a=${LARGE}`, `b=b${LARGE}`]);
 });
 
-test("a hash and a snapshot for etcd read few values in a step, and its plan reads none", () => {
+test("hashing and exporting to etcd read few values in each step, and planning the export reads none", () => {
   const store = filled(500);
   assert.ok(mostReads(store, store.hashInSteps(0)) <= 16);
   const database = store.database();
@@ -118,7 +118,7 @@ test("a range reads no value to find its pairs, and few in a step to sort them b
   assert.deepEqual(listed(store, byValue), [`k9=9${LARGE}`, `k99=99${LARGE}`]);
 });
 
-test("replica-S22: a transaction is held back by a lost value at the far end of a large range", () => {
+test("replica-S22: checking a transaction finds a lost value at the far end of a large range", () => {
   const [store, disk] = [new EtcdStore(), new SimulatedValueDisk(new Random(1))];
   const mounted = disk.mount();
   store.values.attach(mounted);

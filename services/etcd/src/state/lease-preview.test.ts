@@ -10,7 +10,7 @@ import { alarmCommand, authCommand, expireCommand, keepAliveCommand } from "./co
 import { grant, op, put, remove, revoke, run, txn } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 
-test("grants and renewals have a result, also behind an expiry that an earlier renewal has made void", () => {
+test("the preview predicts grants and renewals, even behind an expiry that an earlier renewal has cancelled", () => {
   const store = new EtcdStore();
   run(store, grant("a", 5), grant("b", 5), grant("c", 5));
   const preview = store.preview();
@@ -58,7 +58,7 @@ function commandFor(random: Random, authRevision: number): Uint8Array {
   return commandOf({ user, authRevision }, command);
 }
 
-test("a previewed result is the one that the command has, apart from the revision", () => {
+test("a previewed result equals the result of applying the command, apart from the revision", () => {
   let previewed = 0;
   for (let seed = 1; seed <= 200; seed++) {
     const [random, store] = [new Random(seed), new EtcdStore()];

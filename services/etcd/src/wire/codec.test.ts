@@ -40,7 +40,7 @@ test("malformed bytes and malformed JSON throw the error that ends only their ca
   assert.throws(() => binaryOfJson(txn.schema.input, { compare: 1 }), ProtobufError);
 });
 
-test("JSON may have unknown members, but no unknown name of an enum", () => {
+test("JSON may have unknown fields, but no unknown enum value", () => {
   const bytes = binaryOfJson(txn.schema.input, { new: 1, compare: [{ target: "MOD", new: {} }] });
   assert.deepEqual(jsonOfBinary(txn.schema.input, bytes), { compare: [{ target: "MOD" }] });
   assert.throws(() => binaryOfJson(txn.schema.input, { compare: [{ target: "MOD_REVISION" }] }), ProtobufError);

@@ -17,7 +17,7 @@ const int = fc.oneof(
   fc.constantFrom(0x7fff_ffff, 0x8000_0000, 0xffff_ffff, 0x1_0000_0000),
 );
 
-test("a put encoded by description is decoded by hand-written code", () => {
+test("the hand-written decoder reads a put that the generated codec has encoded", () => {
   const request = { key, value, lease: id, prevKv: fc.boolean(), ignoreValue: fc.boolean() };
   fc.assert(
     fc.property(fc.record({ ...request, ignoreLease: fc.boolean() }), (put) => {
@@ -28,7 +28,7 @@ test("a put encoded by description is decoded by hand-written code", () => {
   );
 });
 
-test("a range encoded by description is decoded by hand-written code", () => {
+test("the hand-written decoder reads a range request that the generated codec has encoded", () => {
   const flags = { serializable: fc.boolean(), keysOnly: fc.boolean(), countOnly: fc.boolean() };
   const bounds = { minModRevision: int, maxModRevision: int, minCreateRevision: int };
   const sorting = { sortOrder: fc.integer({ min: 0, max: 9 }), sortTarget: fc.nat(9) };
@@ -42,7 +42,7 @@ test("a range encoded by description is decoded by hand-written code", () => {
   );
 });
 
-test("the hand-written encoding of a pair equals the described one, and has the computed length", () => {
+test("the hand-written encoding of a pair equals the generated one, and has the computed length", () => {
   const revision = fc.oneof(fc.nat(), fc.maxSafeNat());
   const numbers = { createRevision: revision, modRevision: revision, version: revision };
   fc.assert(
@@ -121,7 +121,7 @@ function varint(value: number): number[] {
   return bytes;
 }
 
-test("hand-written responses equal the described ones", () => {
+test("hand-written responses equal those of the generated codec", () => {
   const kv = {
     key: "k",
     createRevision: 2,

@@ -86,7 +86,7 @@ function txnMessage(result: TxnResult, head: TxnResponseMessage["header"]): TxnR
   return { header: head, succeeded: result.succeeded, responses: result.responses.map(opMessage) };
 }
 
-test("hand-written responses equal the described ones", () => {
+test("hand-written responses equal those of the generated codec", () => {
   const writer = new ResponseWriter();
   fc.assert(
     fc.property(range, fc.array(op, { maxLength: 4 }), (result, responses) => {

@@ -30,7 +30,7 @@ function plain(kv: KeyValue | KeyValueMessage | undefined): object | undefined {
   return { ...kv, key, value: Array.from(kv.value) };
 }
 
-test("hand-written event messages are decoded by the description", () => {
+test("the generated codec decodes hand-written event messages", () => {
   const watchId = fc.integer({ min: -5, max: 1e9 });
   const batch = fc.record({ watchId, events: fc.array(event) });
   fc.assert(

@@ -95,7 +95,7 @@ beforeEach(async () => {
   await Promise.all([a, b, m, plain, plain2].map((url) => sql(url, "DELETE FROM items")));
 });
 
-test("copies that start at once write atomically to MariaDB and a PostgreSQL with default settings", async (t) => {
+test("instances that start at once write atomically to MariaDB and a PostgreSQL with default settings", async (t) => {
   const work = insertInto("m", "plain");
   const copies = Array.from({ length: 4 }, () => open(t, { m, plain }));
   const results = await Promise.all(copies.map((copy) => copy.commit(work)));
@@ -186,7 +186,7 @@ for (const order of [
   });
 }
 
-test("a new copy and a running one end the branches that a killed copy has left", async (t) => {
+test("a new instance and a running one end the branches that a killed instance has left", async (t) => {
   const events: RecoveryEvent[] = [];
   const start = () => open(t, addresses, { logger: collecting(events) });
   const ends = (tx: string) =>
@@ -269,7 +269,7 @@ test("a client goes on after the tables or the whole database were dropped", asy
   assert.deepEqual(await counts(plain2, m), [1, 3]);
 });
 
-test("a held lock and an early abort are reported with their participant", async (t) => {
+test("the errors for a lock timeout and for an abort by recovery name the participant", async (t) => {
   const transactions = open(t, { a, m });
   await transactions.run(insertInto("a", "m"));
   const update = (tx: DistributedTransaction) => query(tx, "a", "UPDATE items SET amount = amount + 1");
@@ -313,7 +313,7 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
   }
 });
 
-test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
+test("errors name the participant, the outcome and a remedy that needs no restart of the application", async (t) => {
   assert.throws(() => new Transactions({ participants: {} }), /participants must include a database/);
   assert.throws(() => new Transactions({ participants: { a: undefined } }), /a: its address must begin with/);
   const transactions = open(t, { plain2, m, plain }, { logger: collecting([]) });

@@ -25,7 +25,7 @@ test("a cycle has one victim, whatever the order of its edges", () => {
   assert.deepEqual(victims("Ax>Bx By>Cy Cz>Az", "Az>Ax Bx>By Cy>Cz"), ["Ax"]);
 });
 
-test("the victim is the run in the wrong order, and not the head of the queue or a run within it", () => {
+test("the victim is the run that locks in the wrong order, and not one of the runs queued behind it", () => {
   assert.deepEqual(victims("Am>Wm Bp>Ap Cp>Bp Wp>Cp", "Ap>Am Bm>Bp Cm>Cp Wm>Wp"), ["Wp"]);
 });
 

@@ -186,7 +186,7 @@ test("a run that only reads uses up its idempotency key", async (t) => {
 
 for (const older of ["a", "m"] as const) {
   test(
-    `a deadlock ends also if prepared statements of the pools wait, and the older holds ${older}`,
+    `a deadlock between the drivers' prepared statements is broken, if the older run holds ${older}`,
     BOUNDED,
     async (t) => {
       const client = openClient(t);
@@ -237,7 +237,7 @@ test(
   },
 );
 
-test("a slow deciding commit holds its claim", async (t) => {
+test("the deciding branch holds its claim for as long as its commit takes", async (t) => {
   await outside(
     "b",
     `CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN

@@ -73,7 +73,7 @@ async function failOverAfter<T>(lost: () => Promise<T>): Promise<T> {
   return result;
 }
 
-test("commits that a fail-over has lost are listed as contrary", async () => {
+test("branches whose commits a failover has lost are listed with the state `contrary`", async () => {
   const own = new PostgresParticipant({ name: "orders", url: server.url, password: server.password, connections: 1 });
   const commit = async (): Promise<string> => {
     const tx = newTx();
@@ -165,7 +165,7 @@ test("a query without an answer frees its place in the pool", async (t) => {
   await assertReplacesConnections(orders, hang);
 });
 
-test("the server limits the silence of a branch's link by TCP", async () => {
+test("a branch sets TCP keepalives and tcp_user_timeout, so that the server notices a dead connection", async () => {
   const names = ["tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_user_timeout"];
   const text = "SELECT current_setting(name)::int AS value FROM unnest($1::text[]) AS name";
   const limited = async (tx: DistributedTransaction<Orders>): Promise<void> => {

@@ -56,7 +56,7 @@ test("a rollback is left to recovery if the prepare may still arrive, but not af
   await refused.settle("aborted");
 });
 
-test("commits that a service lists without a request for them are ignored", async (t) => {
+test("a service's list of commits is ignored for transactions that were not asked about", async (t) => {
   const billing = await serve(t, (_, response) => response.end('{"txs":["q.l.1.1","q.l.1.2"]}'));
   assert.deepEqual([...(await billing.committed(["q.l.1.2", "q.l.1.3"]))], ["q.l.1.2"]);
 });

@@ -37,7 +37,7 @@ for (const [name, type] of [
     assert.equal(await beginAt(name), "");
   });
 
-  test(`${type}: a copy is refused before the first write`, async () => {
+  test(`${type}: a copy of the database is refused before the first write`, async () => {
     await createDatabase(type, "copy");
     const [original, copy] = type === "postgres" ? ["quorate_tx", "quorate_tx"] : ["quorate_m", "quorate_copy"];
     const [row] = await administer(type, name, `SELECT id FROM ${original}.identity`);

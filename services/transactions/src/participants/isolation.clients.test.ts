@@ -204,7 +204,7 @@ test("the checker finds anomalies with the default isolation", async (t) => {
   );
 });
 
-test("the checker finds runs with the option strictly serializable", async (t) => {
+test("with isolation: serializable, the checker finds the history strictly serializable", async (t) => {
   await createLists();
   const { verdict, anomalies } = judgeIsolation(await appendToLists(clientsOf(t), ["a", "b", "m"], SERIALIZABLE));
   assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { endingIn } from "./postgres-endings.ts";
 
-test("the keywords of PostgreSQL follow comments and empty statements", () => {
+test("a COMMIT is found behind comments and empty statements", () => {
   for (const start of ["", ";", "-- /* a\n", "/* -- a */", "/* a /* b */ c */", "/*/ a **/"]) {
     assert.equal(endingIn(`${start}commit ${start}and chain`), "COMMIT");
   }

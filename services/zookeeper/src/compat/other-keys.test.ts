@@ -154,7 +154,7 @@ test("each unsupported key is rejected with a reason", (t) => {
   }
 });
 
-test("a key of TLS is not rejected while that use of TLS is off", (t) => {
+test("an unsupported TLS key is accepted while that kind of TLS is off", (t) => {
   const { notes } = prepare(t)("ssl.quorum.crl=true&sslQuorum=false");
   assert.match(notes.join("\n"), /ssl\.quorum\.crl.*: no effect: .* disabled/);
 });
@@ -173,20 +173,20 @@ test("each key for a part that this server lacks is reported with a reason", (t)
   }
 });
 
-test("properties that are real only as options of the JVM are reported with a reason", (t) => {
+test("properties that ZooKeeper reads only as JVM options are recognised, and reported with a reason", (t) => {
   const read = prepare(t);
   for (const option of ["leader.nodelay", "follower.nodelay", "fsync.warningthresholdms", "z.server.realm"]) {
     assert.doesNotMatch(read(`-D${option}=1`).notes.at(-1)!, /no such key|only from zoo\.cfg/);
   }
 });
 
-test("a key of zoo.cfg has no effect as an option of the JVM, and is reported", (t) => {
+test("a zoo.cfg key that is given as a JVM option has no effect, and is reported", (t) => {
   const { flags, notes } = prepare(t)("-Dz.reconfigEnabled=true");
   assert.equal(flags.zookeeperReconfig, false);
   assert.match(notes.at(-1)!, /reconfigEnabled: no effect: ZooKeeper reads it only from zoo\.cfg/);
 });
 
-test("what ZooKeeper would not read has no effect, and is reported", (t) => {
+test("a key that ZooKeeper would ignore, such as a misspelled one, has no effect and is reported", (t) => {
   const read = prepare(t);
   for (const entry of ["zookeeper.skipACL=yes", "-DskipACL=yes", "skipAcl=yes"]) {
     const { flags, notes } = read(entry);

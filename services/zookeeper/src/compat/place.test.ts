@@ -30,7 +30,7 @@ test("the participants in zoo.cfg are the founders, and all its servers are memb
   assert.deepEqual([name, founders.join(), namesOf(members)], ["3", "1,2,3", "1,2,3,4"]);
 });
 
-test("a server that was removed gets its next name, under which it is no founder", (t) => {
+test("a server that was removed rejoins under a new member name, and not as a founder", (t) => {
   const { founders, members } = placeOf(configure(t), "token", nameAfter(nameAfter("3")));
   assert.deepEqual([founders.join(), namesOf(members)], ["1,2,3", "1,2,3+3,4"]);
 });

@@ -133,7 +133,7 @@ test("a password that refers to a property is rejected, instead of being the nam
   assert.throws(() => parseJaasUsers(`Server { M required user_a="\${b}"; };`), /to a property/);
 });
 
-test("a single line server.N gives only the port for clients, unless an ensemble is wanted", (t) => {
+test("a single server.N line only supplies the client port, unless standalone mode is off or reconfig is on", (t) => {
   const read = (more: string): ZooConfig =>
     readZooConfig(configure(t, `dataDir=DIR\nserver.2=localhost:2888:3888;2181\n${more}`));
   const { id, servers, client, notes } = read("");
@@ -158,7 +158,7 @@ test("a damaged key store is rejected", (t) => {
   }
 });
 
-test("a port with TLS replaces the one without, and checks the certificates of clients by default", (t) => {
+test("secureClientPort replaces the default client port, and requires client certificates by default", (t) => {
   const lines = `dataDir=DIR\n${SECURE}`;
   assert.throws(() => readZooConfig(configure(t, lines)), /ssl\.clientAuth=none needs ssl\.trustStore/);
   const { client, secure } = readZooConfig(configure(t, `${lines}ssl.clientAuth=none`));

@@ -8,7 +8,7 @@ const at = (host: string, ...ids: number[]): ConfiguredServer[] =>
   ids.map((id) => parseServer([`server.${id}`, `${host}:1:2`]));
 const LEADER: Observations = { isAgreed: true, isLeader: true, isGone: () => true };
 
-test("a list changes no member until a majority of the voters has it", () => {
+test("edited server.N lines change no member until a majority of the voters runs with them", () => {
   const alone = { ...LEADER, isAgreed: false };
   assert.equal(listingOf(nextServers(at("a", 1, 2, 3), at("a", 1, 4), alone)), "1, 2, 3");
 });

@@ -46,14 +46,14 @@ test("an observer is promoted before a participant is demoted, unless it does no
   assert.deepEqual(nextChanges(servers, before, ["1", "2", "3"]), [{ type: "demote", node: "1" }]);
 });
 
-test("an address in the log follows the server's line, and a founder without one keeps that of zoo.cfg", () => {
+test("a member's logged address follows its server.N line, and a founder without one keeps its address in zoo.cfg", () => {
   const traits = [{ node: "2", address: "old:1", priority: 1 }];
   assert.deepEqual(missingChanges(listed("1", "2", "3"), log({ traits })), [
     { type: "describe", node: "2", address: "h2:1" },
   ]);
 });
 
-test("the log gets the present address of a founder that moves, but never a wildcard", () => {
+test("before a founder moves, its current address is written to the log, unless it is a wildcard", () => {
   const present = serversIn("server.1=0.0.0.0:1:2\nserver.2=old:1:2\nserver.3=h3:1:2");
   assert.deepEqual(addressesToLog(present, listed("1", "2", "3"), log()), [
     { type: "describe", node: "1", address: "h1:1" },

@@ -26,7 +26,7 @@ test("every command of the AdminServer answers with its usual name and without a
   }
 });
 
-test("a server without a leader that serves nothing answers only commands about itself", async (t) => {
+test("without a leader or read-only mode, the AdminServer answers only commands about the server itself", async (t) => {
   const { server, group } = await serve(t, { allowsReadOnly: false });
   group.report({ leader: undefined });
   assert.match(String(run(server, "ruok")["error"]), /not currently serving requests$/);

@@ -22,7 +22,7 @@ test("concurrent writes exceed the limit of the tree by at most one of them", as
   assert.deepEqual(new Set(codes), new Set([Code.ok, Code.quotaExceeded]));
 });
 
-test("writes that have ended take only the room of their data", async (t) => {
+test("finished writes release their quota reservations, so repeated overwrites do not fill the tree", async (t) => {
   const { port } = await serve(t, { treeBytes: 12_000_000 });
   await atOnce(t, port, [create("/a")]);
   const writes = Array.from({ length: 10 }, () => setData("/a", data));

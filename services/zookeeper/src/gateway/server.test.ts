@@ -248,7 +248,7 @@ test("whoAmI lists the administrator as super, and an IPv6 address once", async 
   assert.deepEqual(forms, [false, true]);
 });
 
-test("beyond the limit of all connections, each of them has one request in the log", async (t) => {
+test("above globalOutstandingLimit, each connection has only one request in flight", async (t) => {
   const { port, group, server, store } = await serve(t, { maxOutstanding: 4 });
   const clients = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
   group.hold();

@@ -66,7 +66,7 @@ test("the locks of our client, Curator, kazoo and ZooKeeper's recipes have holde
   assert.deepEqual(locks(), []);
 });
 
-test("a client sees the names of children by the ACL of the parent, and all else by their own", async (t) => {
+test("listing children needs the parent's ACL, and reading a child needs the child's own", async (t) => {
   const { source, readerOf, locks, client } = await open(t);
   client.do(create("/open"));
   client.do(create("/open/lock-", { flags, acl: OF_ANN, data: "web-1" }));
@@ -128,7 +128,7 @@ test("a watch has the changes of the nodes that its client may read, and leaves 
   assert.ok(server.view.watches.isEmpty);
 });
 
-test("the pages contain each child once, and the work of one does not grow beyond a thousand children", async (t) => {
+test("paging lists each child once, and above a thousand children the cost of a page stays constant", async (t) => {
   const { source, readerOf, client } = await open(t);
   const reader = granted(readerOf());
   const [, few, many] = [120, 1001, 10_000].map((count) => {

@@ -69,7 +69,7 @@ test("a server that has had a leader does not hand out its tree", async (t) => {
   await assert.rejects(fetchLaterTree(config, place, signal), /server 2 answers with status 409/);
 });
 
-test("the state of an ensemble with other founders or groups does not count", async (t) => {
+test("a tree is not fetched from a server with other founders or quorum groups", async (t) => {
   const origin = { state: "converted-16-0-ab", terms: "group.1=1:2:3" };
   for (const changes of [{ founders: ["2"] }, { origin }]) {
     const { config, place } = await prepare(t, changes);

@@ -13,7 +13,7 @@ for (const founders of [2, 4, 5]) {
   });
 }
 
-test("each part of the rule is needed", () => {
+test("the model checker finds a violation if any part of chooseState's rule is removed", () => {
   const fails = (founders: number, start: number[], change: (given: Situation) => Partial<Situation>, fault: RegExp) =>
     assert.throws(() => explore(founders, start, (given) => chooseState({ ...given, ...change(given) })), fault);
   fails(3, [1, 1, 2], () => ({ hasCluster: false }), /two trees serve|the voters have left/);

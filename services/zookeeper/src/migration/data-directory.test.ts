@@ -148,7 +148,7 @@ test("a tree has the digest that ZooKeeper has logged, after each transaction", 
   }
 });
 
-test("the digest shows a missing log that only a new epoch follows", async (t) => {
+test("the digest reveals a missing log file just before a new epoch", async (t) => {
   const files = filesUpTo(PLAIN, PLAIN.zxid);
   const lastLog = Buffer.from(files[filesOfKind(files, "log").at(-1)!]!, "latin1");
   let digest = 0;

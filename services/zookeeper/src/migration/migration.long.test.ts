@@ -101,7 +101,7 @@ test("trees of many small nodes and of large ones are imported", async (t) => {
   assert.equal(store.tree.stat(store.tree.find("/")!).numChildren, 25_001);
 });
 
-test("a lasting node replaces an ephemeral one of a session that has ended", () => {
+test("a persistent node replaces an ephemeral one of a session that has ended", () => {
   const tree = new ImportedTree();
   const lifetime = { type: "ephemeral", session: 7 } as const;
   tree.create("/", NODE, 0, AT);

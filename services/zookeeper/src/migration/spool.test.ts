@@ -14,7 +14,7 @@ import { exportTree } from "./transfer.ts";
 const COUNT = 30;
 const dataOf = (number: number): string => `${number}\u00ff`.padEnd(300_000, "x");
 
-test("an export has large data that is deleted meanwhile, and its import keeps that out of memory", async (t) => {
+test("an export keeps large data that is deleted meanwhile, and the import spools that data to disk", async (t) => {
   const directory = temporaryDirectory(t);
   const client = new TestClient();
   for (let i = 0; i < COUNT; i++) client.do(create(`/${i}`, { data: dataOf(i) }));

@@ -16,7 +16,7 @@ function digestAfter(operations: readonly Operation[], timeMs: number = 1000): n
   return client.store.digest();
 }
 
-test("trees with equal results and sizes differ in their digests by any field of a node", () => {
+test("changing any field of a node changes the digest, even if results and sizes stay equal", () => {
   const [a, b] = [create("/a", { data: "1" }), create("/b", { data: "2" })];
   const digests = [
     digestAfter([a, b]),

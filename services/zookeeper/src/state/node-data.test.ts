@@ -28,7 +28,7 @@ test("large data takes no memory in the tree, and only getData reads it", (t) =>
   assert.deepEqual([store.values.count, store.storedBytes], [0, 0]);
 });
 
-test("a multi keeps the values of its result, and those before it if it fails", () => {
+test("a multi keeps only its final large values on disk, and a failed one keeps the earlier values", () => {
   const client = new TestClient();
   for (const name of ["a", "b"]) client.do(create(`/${name}`, { data: large(name) }));
   const changes = [

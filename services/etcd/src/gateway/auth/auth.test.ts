@@ -151,7 +151,7 @@ test("the JSON gateway accepts the token of its own login", async () => {
   assert.equal((await post("kv/range", { key }, { authorization: "x" })).status, 401);
 });
 
-test("a member that joins its log again after a restart knows the users and their tokens", async () => {
+test("a restarted member knows the users and accepts their tokens", async () => {
   const member = await cluster.follower();
   await cluster.stop(member);
   const client = cluster.client(await cluster.startMember(member.name));

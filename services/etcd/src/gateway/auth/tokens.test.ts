@@ -46,7 +46,7 @@ test("a simple token expires when it is not used, and only then", (t) => {
   tokens.close();
 });
 
-test("a simple token from a clock that was ahead is refused after the correction", (t) => {
+test("a simple token that was issued while the clock was ahead is rejected once the clock is corrected", (t) => {
   t.mock.timers.enable({ apis: ["Date", "setInterval"], now: 5_000_000 });
   const store = storeWithRoot();
   const tokens = tokensFor(store, () => Date.now(), { type: "simple", ttlMs: 1000 });
@@ -116,7 +116,7 @@ test("a JSON Web Token of another issuer needs no expiry time, but an invalid on
   assert.deepEqual([{}, { exp: 1 }, { exp: "never" }].map(userOf), ["root", undefined, undefined]);
 });
 
-test("options of tokens that cannot work are rejected with a reason", () => {
+test("invalid --auth-token options are rejected with a reason", () => {
   const cases = {
     other: /simple or jwt/,
     "jwt,sign-method=RS256": /priv-key/,

@@ -137,7 +137,7 @@ test("a stream may have any number of requests", async () => {
   assert.equal((await response.text()).match(/"TTL":"60"/g)?.length, 2500);
 });
 
-test("errors have the statuses and members of etcd's gateway", async () => {
+test("errors have the same HTTP statuses and JSON fields as in etcd's gateway", async () => {
   const missing = await post("lease/revoke", { ID: "77" });
   const text = "etcdserver: requested lease not found";
   assert.deepEqual(missing, { status: 404, body: { error: text, message: text, code: 5 } });

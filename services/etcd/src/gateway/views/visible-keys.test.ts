@@ -114,7 +114,7 @@ test("lists, counts and changes contain exactly the keys that the user may read"
   }
 });
 
-test("the work of a page does not grow with the keys, be they deleted, folded or hidden", (t) => {
+test("listing one page costs the same however many keys are deleted, grouped into a folder or unreadable", (t) => {
   const workWith = (count: number): number => {
     const store = storeWith(["deleted/", "folded/", "hidden/", "shown-"].flatMap((prefix) => numbered(prefix, count)));
     run(store, remove("deleted/", "deleted0"));
@@ -180,7 +180,7 @@ test("the end of a lease or the deletion of a key ends its part in the lock", ()
   assert.deepEqual(locksOf(store), []);
 });
 
-test("our client's shared entries and permits hold a lock together, and other keys under a lease are no locks", () => {
+test("shared locks and semaphores are listed with all their holders, and other leased keys are not listed as locks", () => {
   const store = new EtcdStore();
   run(store, grant("a1"));
   for (const [n, entry] of [

@@ -11,7 +11,7 @@ function idsAround(tree: RangeTree<Interval>, key: string): string[] {
   return ids.toSorted();
 }
 
-test("the tree finds the ranges around a key while ranges come and go", () => {
+test("the tree finds all ranges that contain a key while ranges are added and removed", () => {
   const [random, tree] = [new Random(1), new RangeTree<Interval>()];
   const all: Interval[] = [];
   const anyKey = (): string => String(random.below(200));

@@ -194,7 +194,7 @@ test("a watcher that is not ready delays no other, and continues from its positi
   assert.equal(hub.slow, 0);
 });
 
-test("a watcher that becomes slow after many events of other keys is not lost to a compaction", async () => {
+test("a stalled watcher is not cancelled by a compaction that removed only events of other keys", async () => {
   const { store, hub, put, compact } = setUp();
   const watcher = new FakeWatcher(2, { key: "rare", rangeEnd: "" });
   hub.add(watcher);
@@ -282,7 +282,7 @@ test("watchers with events that a snapshot does not contain are cancelled, excep
   assert.deepEqual(future.seen, ["d@6"]);
 });
 
-test("a watcher of the past on a recovered store receives its events at once", async () => {
+test("a watcher of a past revision receives its events on a store that was loaded from a snapshot", async () => {
   const recovered = setUp();
   const other = setUp();
   for (const key of ["a", "b"]) other.put(key);
@@ -365,7 +365,7 @@ test("watchers that are behind at two compactions are cancelled, so that the his
   assert.ok(store.sweepInSteps(false).next().value);
 });
 
-test("an event reaches many watchers in several rounds, and none that is added meanwhile", async () => {
+test("an event for many watchers is delivered in several rounds, and skips a watcher that starts after it", async () => {
   const { store, hub, put } = setUp();
   const watchers = Array.from({ length: 5000 }, () => new FakeWatcher(2));
   for (const watcher of watchers) hub.add(watcher);

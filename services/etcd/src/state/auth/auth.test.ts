@@ -109,7 +109,7 @@ test("commands without a user are rejected, except those that members need", () 
   assert.equal(change(store, { type: "disable" }), empty);
 });
 
-test("a request is rejected after a change of users or roles, and administrators are not disturbed", () => {
+test("a request with an outdated auth revision is rejected, unless root changes users or roles with it", () => {
   const store = guarded();
   const before = { user: "ann", authRevision: store.accounts.revision };
   assert.equal(as(store, "root", authCommand({ type: "addRole", name: "other" })), "auth");

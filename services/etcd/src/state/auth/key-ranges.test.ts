@@ -40,7 +40,7 @@ test("a range is covered exactly if each of its keys is in one of the ranges", (
   assert.ok(covered > 3000, `${covered} covered ranges`);
 });
 
-test("nothing covers an empty range outside of it", () => {
+test("an empty range that lies outside the set is not covered", () => {
   const ranges = new KeyRanges([{ key: "b", rangeEnd: "d" }]);
   assert.equal(ranges.covers({ key: "x", rangeEnd: "a" }), false);
   assert.equal(new KeyRanges([]).covers({ key: "a", rangeEnd: "" }), false);
