@@ -32,5 +32,5 @@ export {
 export { type StoreSizes } from "./state/sizes.ts";
 export { EtcdStore, type LeaseInfo } from "./state/store.ts";
 export { type Binary, binaryOf, bytesOf, NO_END, prefixEnd } from "./wire/binary.ts";
-export type { Denials } from "./gateway/operations.ts";
+export type { Denials } from "./gateway/operator-gate.ts";
 export { JSON_METHODS } from "./gateway/json/json-methods.ts";

@@ -11,7 +11,7 @@ import { reasonOf, ServerError } from "@quorate/service/settings";
 import { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
 import { foundingOf } from "./gateway/founders.ts";
 import type { MemberUrls } from "./gateway/members.ts";
-import type { Denials } from "./gateway/operations.ts";
+import type { Denials } from "./gateway/operator-gate.ts";
 import { EtcdServer } from "./gateway/server.ts";
 import { type EtcdSettings, type MemberSettings, memoryQuotaOf } from "./settings.ts";
 import { EtcdStore } from "./state/store.ts";

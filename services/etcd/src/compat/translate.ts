@@ -109,7 +109,8 @@ export function presetsIn(environment: NodeJS.ProcessEnv): Flags {
     insecure: true,
     // As in etcd, only clients compact, unless a flag says otherwise.
     autoCompactionRetention: "0",
-    // etcd's flags cannot ask for this, and the only founder of a grown cluster has no other way back after losing its disk.
+    // etcd has no flag for rejoining. Without it, a grown cluster's only founder could not return after losing its
+    // disk.
     rejoin: true,
     // Certificates that were made for etcd do not mark anyone as a Quorate operator. So all of etcd's clients count as
     // operators, unless `QUORATE_OPERATORS` is set.

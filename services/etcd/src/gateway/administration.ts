@@ -11,7 +11,7 @@ import { ClusterService } from "./cluster.ts";
 import type { GatewayCore } from "./core.ts";
 import { MaintenanceService } from "./maintenance.ts";
 import { type MemberList } from "./members.ts";
-import { type Denials, Operations } from "./operations.ts";
+import { type Denials, OperatorGate } from "./operator-gate.ts";
 
 export interface ServiceParts {
   readonly store: EtcdStore;
@@ -29,11 +29,11 @@ export interface ServiceParts {
 export function registerAdministration(core: GatewayCore, parts: ServiceParts): void {
   const { gate, calls, headers, capacity } = core;
   const { store, group, memberList } = parts;
-  const operations = new Operations(gate, calls, parts.denials.store);
+  const operators = new OperatorGate(gate, calls, parts.denials.store);
   const cluster = new ClusterService({ ...parts, calls, headers });
-  cluster.register(gate, new Operations(gate, calls, parts.denials.members));
+  cluster.register(gate, new OperatorGate(gate, calls, parts.denials.members));
   const maintenance = new MaintenanceService(store, group, memberList, calls, headers, capacity);
-  maintenance.register(gate, operations);
+  maintenance.register(gate, operators);
   const auth = new AuthService(store, calls, headers, parts.tokens, parts.passwords);
-  auth.register(gate, operations);
+  auth.register(gate, operators);
 }

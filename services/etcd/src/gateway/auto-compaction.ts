@@ -21,12 +21,12 @@ export type Retention =
  * How often per retention period to check whether compaction is due. With ten checks, history is kept up to a tenth
  * longer than requested.
  */
-const LOOKS = 10;
+const CHECKS_PER_PERIOD = 10;
 const HOUR_MS = 3_600_000;
 /** Interval between checks in revision mode. It is five minutes, as in etcd. */
-const REVISION_LOOK_MS = 300_000;
+const REVISION_CHECK_MS = 300_000;
 
-interface Seen {
+interface RevisionSample {
   readonly at: number;
   readonly revision: number;
 }
@@ -40,7 +40,7 @@ export class AutoCompaction {
   private readonly retention: Retention;
   private readonly clock: Clock;
   /** Samples of the store's revision during the retention period, the oldest first. */
-  private readonly seen: Seen[] = [];
+  private readonly samples: RevisionSample[] = [];
   private readonly stop: () => void;
 
   constructor(store: ObservedStore, group: ObservedGroup, retention: Retention, clock: Clock) {
@@ -48,16 +48,16 @@ export class AutoCompaction {
     this.group = group;
     this.retention = retention;
     this.clock = clock;
-    const lookMs =
-      retention.type === "periodic" ? Math.min(retention.ms, HOUR_MS) / LOOKS : Math.min(REVISION_LOOK_MS, HOUR_MS);
-    this.stop = clock.every(lookMs, () => this.look());
+    const checkMs =
+      retention.type === "periodic" ? Math.min(retention.ms, HOUR_MS) / CHECKS_PER_PERIOD : REVISION_CHECK_MS;
+    this.stop = clock.every(checkMs, () => this.check());
   }
 
   close(): void {
     this.stop();
   }
 
-  private look(): void {
+  private check(): void {
     const target = this.oldestKept();
     const { compactRevision } = this.store;
     if (target <= Math.max(compactRevision, 1) || !this.group.isLeader) return;
@@ -67,15 +67,15 @@ export class AutoCompaction {
 
   /** The first revision that must stay readable; 0 if none is known. */
   private oldestKept(): number {
-    const { retention, store, seen } = this;
+    const { retention, store, samples } = this;
     if (retention.type === "revision") return store.revision - retention.revisions;
     const now = this.clock.now();
-    seen.push({ at: now, revision: store.revision });
-    const isOld = (each: Seen | undefined): boolean => {
+    samples.push({ at: now, revision: store.revision });
+    const isOld = (each: RevisionSample | undefined): boolean => {
       return each !== undefined && now - each.at >= retention.ms;
     };
-    while (isOld(seen[1])) seen.shift();
-    return isOld(seen[0]) ? seen[0]!.revision : 0;
+    while (isOld(samples[1])) samples.shift();
+    return isOld(samples[0]) ? samples[0]!.revision : 0;
   }
 }
 
@@ -83,7 +83,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_
 
 /**
  * Parses the retention setting: `12h` is a duration, `1000` is a number of revisions, and `0` keeps all history. `auto`
- * is an hour here, and `Crowding` shortens it when a quota comes near.
+ * is an hour here, and `EarlyCompaction` shortens it when a quota comes near.
  */
 export function retentionOf(text: string): Retention | undefined {
   if (text === "auto") return { type: "periodic", ms: HOUR_MS };

@@ -12,7 +12,7 @@ import { commandOf } from "../state/auth/guard.ts";
 import { TAG } from "../state/commands.ts";
 import { type Failure, FAILURES } from "../state/errors.ts";
 import { type EtcdResult } from "../state/results.ts";
-import { type Callers, type Need } from "./auth/callers.ts";
+import { type AccessCheck, type Callers } from "./auth/callers.ts";
 import { abort } from "./long-work.ts";
 import type { WaitingRoom } from "./waiting-room.ts";
 
@@ -106,7 +106,7 @@ export class Calls {
    * @param need - The permission that the call needs, or undefined if it needs none.
    * @param bytes - The size of the request, if it can be large. It counts towards the limit for waiting calls.
    */
-  whenReadable(call: ServerCall, need: Need | undefined, onReadable: () => void, bytes: number = 0): void {
+  whenReadable(call: ServerCall, need: AccessCheck | undefined, onReadable: () => void, bytes: number = 0): void {
     if (this.room.mustWait(true)) {
       return this.room.hold(call, true, bytes, () => this.whenReadable(call, need, onReadable, bytes));
     }
@@ -121,7 +121,7 @@ export class Calls {
   }
 
   /** Answers a read from the current state of this member. */
-  readNow(call: ServerCall, need: Need | undefined, respond: () => void): void {
+  readNow(call: ServerCall, need: AccessCheck | undefined, respond: () => void): void {
     if (need !== undefined && this.refuses(call, need)) return;
     try {
       respond();
@@ -132,7 +132,7 @@ export class Calls {
   }
 
   /** Ends a call if its user lacks a permission, and returns whether it did. */
-  refuses(call: ServerCall, need: Need): boolean {
+  refuses(call: ServerCall, need: AccessCheck): boolean {
     const denial = this.callers.denialOf(call, need);
     if (denial !== undefined) fail(call, denial);
     return denial !== undefined;

@@ -2,8 +2,8 @@
  * Decides whether the store accepts more data. It does not when a quota is exceeded, or while a client has raised the
  * NOSPACE alarm.
  *
- * With the default retention, history gives way to new data: `Crowding` discards it when a quota comes near. A
- * burst of writes can be faster than that, so such history does not count when we decide whether a write fits.
+ * With the default retention, `EarlyCompaction` discards history when a quota comes near. A burst of writes can be
+ * faster than that, so such history does not count when we decide whether a write fits.
  */
 
 import type { Group } from "@quorate/host";
@@ -21,12 +21,12 @@ import { type Calls } from "./calls.ts";
 const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
 /** History is discarded early once the store has filled this share of a quota. The alerts begin at 80 %. */
-const CROWDED = 3 / 4;
+const NEAR_FULL = 3 / 4;
 /**
  * History below this share of a quota is never discarded early. Otherwise a store with much live data would compact
  * after every write, and no watch could resume.
  */
-const LEAST_HISTORY = 1 / 16;
+const MIN_HISTORY = 1 / 16;
 /**
  * History may take the store beyond a quota by a quarter of that quota, or by this many bytes if that is more. A replica
  * queues as much before it rejects commands. The limit protects the machine while a backup or a slow reader keeps
@@ -36,7 +36,7 @@ const OVERRUN_BYTES = 64 << 20;
 
 interface OwnLimits extends Pick<EtcdSettings, "quotaBytes" | "quotaMemoryBytes"> {
   /** Whether history is discarded early when a quota comes near. */
-  readonly historyGivesWay: boolean;
+  readonly compactsEarly: boolean;
 }
 
 export class Capacity {
@@ -75,11 +75,11 @@ export class Capacity {
   }
 
   /** Whether a quota is near, and there is enough history that discarding it helps. */
-  get isCrowded(): boolean {
+  get needsEarlyCompaction(): boolean {
     const { memory, total, historyMemory, historyTotal } = this.store.sizes();
     const { bytes, memoryBytes } = this;
-    if (total >= CROWDED * bytes && historyTotal >= LEAST_HISTORY * bytes) return true;
-    return historyMemory >= LEAST_HISTORY * memoryBytes && (memory >= CROWDED * memoryBytes || heapBudget.isExceeded);
+    if (total >= NEAR_FULL * bytes && historyTotal >= MIN_HISTORY * bytes) return true;
+    return historyMemory >= MIN_HISTORY * memoryBytes && (memory >= NEAR_FULL * memoryBytes || heapBudget.isExceeded);
   }
 
   /** Whether the store is larger than a quota, if all of its history counts. */
@@ -118,7 +118,7 @@ export class Capacity {
   }
 
   private roomIn(quota: number, used: number, history: number): number {
-    const excused = this.own.historyGivesWay ? Math.min(history, Math.max(quota / 4, OVERRUN_BYTES)) : 0;
+    const excused = this.own.compactsEarly ? Math.min(history, Math.max(quota / 4, OVERRUN_BYTES)) : 0;
     return quota - used + excused;
   }
 }

@@ -17,7 +17,7 @@ import { needsRoot } from "./auth/callers.ts";
 import { type Calls } from "./calls.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate } from "./leader-gate.ts";
-import type { Operations } from "./operations.ts";
+import type { OperatorGate } from "./operator-gate.ts";
 import { type KnownMember, newId, type MemberList } from "./members.ts";
 
 export interface ClusterServiceOptions {
@@ -62,13 +62,13 @@ export class ClusterService {
     this.options = options;
   }
 
-  register(gate: LeaderGate, operations: Operations): void {
+  register(gate: LeaderGate, operators: OperatorGate): void {
     const path = (method: string): string => `/etcdserverpb.Cluster/${method}`;
     gate.unary(path("MemberList"), (call, message) => this.list(call, message));
-    operations.unary(path("MemberAdd"), (call, message) => this.add(call, message));
-    operations.unary(path("MemberRemove"), (call, message) => this.remove(call, message));
-    operations.unary(path("MemberUpdate"), (call, message) => this.update(call, message));
-    operations.unary(path("MemberPromote"), (call, message) => this.promote(call, message));
+    operators.unary(path("MemberAdd"), (call, message) => this.add(call, message));
+    operators.unary(path("MemberRemove"), (call, message) => this.remove(call, message));
+    operators.unary(path("MemberUpdate"), (call, message) => this.update(call, message));
+    operators.unary(path("MemberPromote"), (call, message) => this.promote(call, message));
   }
 
   private list(call: ServerCall, message: Buffer): void {
@@ -148,13 +148,13 @@ export class ClusterService {
    */
   private addressIn(call: ServerCall, peerUrls: readonly string[], self: KnownMember | undefined): string | undefined {
     const { memberList } = this.options;
-    const address = peerUrls.length === 1 ? placeOf(peerUrls[0]) : undefined;
+    const address = peerUrls.length === 1 ? addressOfUrl(peerUrls[0]) : undefined;
     if (address === undefined) {
       refuse(call, peerUrls.length > 1 ? SEVERAL_URLS : BAD_URLS);
       return undefined;
     }
     const others = memberList.members.filter(({ id }) => id !== self?.id);
-    if (others.some((each) => each.peerUrls.some((url) => placeOf(url) === address))) {
+    if (others.some((each) => each.peerUrls.some((url) => addressOfUrl(url) === address))) {
       refuse(call, URLS_TAKEN);
       return undefined;
     }
@@ -188,7 +188,7 @@ function refuse(call: ServerCall, [status, message]: Refusal): void {
 }
 
 /** Converts a peer URL to an address: `http://HOST:PORT` → `HOST:PORT`, `unix://PATH` → `unix:PATH`. */
-function placeOf(text: string = ""): string | undefined {
+function addressOfUrl(text: string = ""): string | undefined {
   const url = /[?#]/.test(text) ? undefined : parseUrl(text);
   return url && formatAddress(url);
 }

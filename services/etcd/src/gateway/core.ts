@@ -12,10 +12,10 @@ import type { EtcdStore, LeaseInfo } from "../state/store.ts";
 import type { Callers } from "./auth/callers.ts";
 import { Calls } from "./calls.ts";
 import { Capacity } from "./capacity.ts";
-import { Crowding } from "./crowding.ts";
+import { EarlyCompaction } from "./early-compaction.ts";
 import type { Headers } from "./headers.ts";
 import { KvService } from "./kv.ts";
-import { LeaderGate, PATIENCE, type Router } from "./leader-gate.ts";
+import { LeaderGate, MAX_CUT_OFF_TICKS, type Router } from "./leader-gate.ts";
 import { freshLeaseId, LeaseService } from "./leases.ts";
 import { ElectionService } from "./locks/election-service.ts";
 import { LockService } from "./locks/lock-service.ts";
@@ -72,7 +72,7 @@ export class GatewayCore {
   readonly groupCalls: GroupCalls<EtcdResult>;
   private readonly responder: Responder;
   private readonly leases: Expiry<LeaseInfo>;
-  private readonly crowding: Crowding | undefined;
+  private readonly earlyCompaction: EarlyCompaction | undefined;
   private readonly stopListening: () => void;
   private readonly stopSweeping: () => void;
 
@@ -86,7 +86,7 @@ export class GatewayCore {
       onError,
     });
     this.room = new WaitingRoom({ group, clock, timeoutMs: limits.requestTimeoutMs, onError });
-    this.gate = new LeaderGate(router, group, this.room, limits.leaderlessMs / PATIENCE, clock);
+    this.gate = new LeaderGate(router, group, this.room, limits.leaderlessMs / MAX_CUT_OFF_TICKS, clock);
     this.calls = new Calls(this.groupCalls, callers, this.room, clock);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
@@ -104,22 +104,22 @@ export class GatewayCore {
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
     watches.register(gate);
 
-    const crowdingParts = { store, calls: this.groupCalls, capacity, clock, sweep: () => sweep(store, clock) };
-    this.crowding = limits.historyGivesWay ? new Crowding(crowdingParts) : undefined;
+    const earlyParts = { store, calls: this.groupCalls, capacity, clock, sweep: () => sweep(store, clock) };
+    this.earlyCompaction = limits.compactsEarly ? new EarlyCompaction(earlyParts) : undefined;
     this.stopSweeping = clock.every(SWEEP_EVERY_MS, () => {
       sweep(store, clock);
-      this.crowding?.look();
+      this.earlyCompaction?.check();
     });
     this.stopListening = group.listen((output) => {
       if (output.type === "role") gate.onRole();
       else if (output.type !== "fault") watches.advance();
       if (output.type === "fault" && output.reason !== "") {
-        // This is the only trouble in which a member asks its clients to leave, because it cannot serve even a read.
+        // A member asks its clients to reconnect only if it has a fault, because then it cannot serve even a read.
         gate.onFault();
         parts.askToReconnect?.();
       }
       this.room.release();
-      this.crowding?.look();
+      this.earlyCompaction?.check();
     });
   }
 
@@ -132,7 +132,7 @@ export class GatewayCore {
   close(): void {
     this.stopListening();
     this.stopSweeping();
-    this.crowding?.close();
+    this.earlyCompaction?.close();
     this.watches.close("etcdserver: server stopped");
     this.responder.close("etcdserver: server stopped");
     this.gate.close();

@@ -10,7 +10,7 @@ import type { HttpResponse } from "@quorate/grpc";
 export const JSON_TYPE: OutgoingHttpHeaders = { "Content-Type": "application/json" };
 export const TEXT_TYPE: OutgoingHttpHeaders = { "Content-Type": "text/plain; charset=utf-8" };
 /** The headers of a text that Go's `http.Error` sends. etcd's probes use them for a success, too. */
-export const NOTICE_TYPE: OutgoingHttpHeaders = { ...TEXT_TYPE, "X-Content-Type-Options": "nosniff" };
+export const NOSNIFF_TEXT: OutgoingHttpHeaders = { ...TEXT_TYPE, "X-Content-Type-Options": "nosniff" };
 
 /** Sends a whole answer, with its length. */
 export function sendAnswer(response: HttpResponse, status: number, headers: OutgoingHttpHeaders, body: string): void {

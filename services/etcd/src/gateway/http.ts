@@ -19,7 +19,7 @@ import { type EtcdStore } from "../state/store.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "../version.ts";
 import type { Capacity } from "./capacity.ts";
 import { type HealthChecks, runChecks } from "./health-checks.ts";
-import { JSON_TYPE, NOTICE_TYPE, sendAnswer, TEXT_TYPE } from "./http-answer.ts";
+import { JSON_TYPE, NOSNIFF_TEXT, sendAnswer, TEXT_TYPE } from "./http-answer.ts";
 import { sendJsonError } from "./json/json-call.ts";
 import { GATEWAY_PREFIX, type JsonGateway, takesStream } from "./json/json-gateway.ts";
 import { REQUEST_MS } from "./json/json-requests.ts";
@@ -71,7 +71,7 @@ export class HttpService {
     });
     this.metricsConnections = new HttpConnections({ handler: this.servePage.bind(this), warnings });
     const corrupt = (): string => (store.alarms.has(ALARM.corrupt) ? "alarm activated: CORRUPT" : "");
-    this.live = { serializable_read: () => deathOf(group) };
+    this.live = { serializable_read: () => livenessFailure(group) };
     this.ready = {
       data_corruption: corrupt,
       serializable_read: () => group.readFault || corrupt(),
@@ -106,7 +106,7 @@ export class HttpService {
     const { gateway, access } = this.options;
     if (!allowsHost(access, request)) {
       request.resume();
-      return sendAnswer(response, 421, NOTICE_TYPE, `${FOREIGN_HOST}\n`);
+      return sendAnswer(response, 421, NOSNIFF_TEXT, `${FOREIGN_HOST}\n`);
     }
     shareWithPage(access, request, response);
     const isCall = access.hasJsonGateway && request.method !== "OPTIONS" && GATEWAY_PREFIX.test(request.url ?? "");
@@ -151,9 +151,9 @@ export class HttpService {
     // Load balancers use OPTIONS for health checks. HAProxy does so by default.
     if (request.method === "OPTIONS") return answer(200, {}, "");
     const respond = PAGES.includes(place) ? this.pageAt(place, check) : undefined;
-    if (respond === undefined) return answer(404, NOTICE_TYPE, "404 page not found\n");
+    if (respond === undefined) return answer(404, NOSNIFF_TEXT, "404 page not found\n");
     if (request.method !== "GET") {
-      return answer(405, { ...NOTICE_TYPE, Allow: "GET" }, "Method Not Allowed\n");
+      return answer(405, { ...NOSNIFF_TEXT, Allow: "GET" }, "Method Not Allowed\n");
     }
     await respond(answer, new URLSearchParams(query));
   }
@@ -165,7 +165,7 @@ export class HttpService {
     if (place === "livez" || place === "readyz") {
       const { node } = this.options;
       const ready =
-        node.groups.length > 1 ? { ...this.ready, votes_in_all_services: () => absenceOf(node) } : this.ready;
+        node.groups.length > 1 ? { ...this.ready, votes_in_all_services: () => voterFailure(node) } : this.ready;
       const checks = place === "livez" ? this.live : ready;
       return (answer, parameters) => probe(checks, check, answer, parameters);
     }
@@ -193,13 +193,13 @@ export class HttpService {
     const excluded = parameters.getAll("exclude");
     // Liveness probes use the serializable check, so it must pass on a member that has no leader.
     const isLocal = parameters.get("serializable") === "true";
-    let reason = isLocal ? deathOf(group) : await node.confirmedFaultOf(group);
+    let reason = isLocal ? livenessFailure(group) : await node.confirmedFaultOf(group);
     const alarm = capacity.alarms.find((name) => !excluded.includes(name));
     if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
     this.healthChecks[reason === "" ? "success" : "failures"]++;
     const health = JSON.stringify({ health: String(reason === ""), reason });
     if (reason === "") answer(200, TEXT_TYPE, health);
-    else answer(503, NOTICE_TYPE, `${health}\n`);
+    else answer(503, NOSNIFF_TEXT, `${health}\n`);
   }
 }
 
@@ -207,21 +207,21 @@ export class HttpService {
  * Returns the reason why a member needs a restart, or "". As in etcd, a member that waits for a majority, for a snapshot
  * or for its disk is live, because a restart would only make it begin again.
  */
-function deathOf(group: HttpServiceOptions["group"]): string {
+function livenessFailure(group: HttpServiceOptions["group"]): string {
   return group.isStopped ? `${group.name} has stopped` : "";
 }
 
 async function probe(checks: HealthChecks, check: string, answer: Answer, parameters: URLSearchParams): Promise<void> {
   const report = await runChecks(checks, check, parameters);
-  if (report === undefined) answer(404, NOTICE_TYPE, "404 page not found\n");
-  else answer(report.isHealthy ? 200 : 503, NOTICE_TYPE, report.text);
+  if (report === undefined) answer(404, NOSNIFF_TEXT, "404 page not found\n");
+  else answer(report.isHealthy ? 200 : 503, NOSNIFF_TEXT, report.text);
 }
 
 /**
  * Returns the reason why some other service could not count on this member's vote, or "". A rolling update waits for
  * `/readyz` before it stops the next member, so the check has to cover all services and not only etcd.
  */
-function absenceOf({ name: self, groups }: Node): string {
+function voterFailure({ name: self, groups }: Node): string {
   const absent = groups.filter((group) => {
     const { voters, hasCaughtUp, lastIndex } = group.status();
     // A new service has no entries until a majority has been restarted with it, so the update must not wait for those.

@@ -17,7 +17,7 @@ import { type EtcdStore } from "../state/store.ts";
 import { readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
 import { METHODS } from "../wire/methods.ts";
 import { type Calls, fail } from "./calls.ts";
-import { type Need } from "./auth/callers.ts";
+import { type AccessCheck } from "./auth/callers.ts";
 import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { KvResponder } from "./kv-responder.ts";
@@ -68,7 +68,7 @@ export class KvService {
     const request = readRange(message, 0, message.length);
     const refused = checkRange(request) ?? (isStreamed ? checkRangeStream(request) : undefined);
     if (refused !== undefined) return fail(call, refused);
-    const need: Need = (access) => access.read(request.key, request.rangeEnd);
+    const need: AccessCheck = (access) => access.read(request.key, request.rangeEnd);
     const open = () => this.store.rangeInSteps(request);
     const isShort = request.rangeEnd === "";
     const answer = (): void => this.results.read(call, { open, isShort, isStreamed });
@@ -101,7 +101,7 @@ export class KvService {
     if (isReadOnly(request)) {
       const open = () => this.store.readTxn(request);
       const answer = (): void => this.results.read(call, { open, isShort: false });
-      const need: Need = (access) => access.txn(request);
+      const need: AccessCheck = (access) => access.txn(request);
       if (isSerializable(request)) return this.calls.readNow(call, need, answer);
       return this.calls.whenReadable(call, need, answer, message.length);
     }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { ServerCall } from "@quorate/grpc";
 import { systemClock } from "@quorate/service";
 
-import { LeaderGate, PATIENCE, type Router } from "./leader-gate.ts";
+import { LeaderGate, MAX_CUT_OFF_TICKS, type Router } from "./leader-gate.ts";
 import { WaitingRoom } from "./waiting-room.ts";
 
 test("a stream that requires a leader outlasts many short elections, but not a long one", () => {
@@ -29,8 +29,8 @@ test("a stream that requires a leader outlasts many short elections, but not a l
     gate.onRole();
   };
 
-  for (let i = 0; i < 10; i++) election(PATIENCE - 1);
+  for (let i = 0; i < 10; i++) election(MAX_CUT_OFF_TICKS - 1);
   assert.deepEqual(ends, []);
-  election(PATIENCE);
+  election(MAX_CUT_OFF_TICKS);
   assert.deepEqual(ends, ["etcdserver: no leader"]);
 });

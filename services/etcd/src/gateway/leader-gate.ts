@@ -24,7 +24,7 @@ export interface StreamHandler extends CallHandler {
 }
 
 /** A stream that requires a leader ends when this many consecutive checks have found the member cut off, as in etcd. */
-export const PATIENCE = 3;
+export const MAX_CUT_OFF_TICKS = 3;
 
 const NO_LEADER = "etcdserver: no leader";
 const MAINTENANCE = "/etcdserverpb.Maintenance/";
@@ -99,7 +99,7 @@ export class LeaderGate {
     if (!this.group.isCutOff) this.cutOffTicks = 0;
   }
 
-  /** Ends all streams, because the member has got a fault and they would stand still. */
+  /** Ends all streams, because the member has a fault and they would make no progress. */
   onFault(): void {
     this.endStreams(servesNoClient(this.group.fault));
   }
@@ -139,7 +139,7 @@ export class LeaderGate {
     this.room.release();
     this.room.expire();
     this.cutOffTicks = this.group.isCutOff ? this.cutOffTicks + 1 : 0;
-    const isCutOff = this.cutOffTicks >= PATIENCE;
+    const isCutOff = this.cutOffTicks >= MAX_CUT_OFF_TICKS;
     for (const [call, handler] of this.streams) {
       if (!call.done && (!isCutOff || !wantsLeader(call))) continue;
       this.streams.delete(call);

@@ -13,7 +13,7 @@ import { sortInSteps } from "../state/sort.ts";
 import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import { METHODS } from "../wire/methods.ts";
-import { type Need } from "./auth/callers.ts";
+import { type AccessCheck } from "./auth/callers.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
@@ -144,7 +144,7 @@ export class LeaseService {
 
   private timeToLive(call: ServerCall, message: Buffer): void {
     const { id, keys: wantsKeys } = METHODS.leaseTimeToLive.request.decode(message);
-    const need: Need = (access) => (wantsKeys ? access.readLease(id) : access.known());
+    const need: AccessCheck = (access) => (wantsKeys ? access.readLease(id) : access.known());
     this.calls.whenReadable(call, need, () => {
       const header = this.headers.at(this.store.revision);
       const lease = this.store.lease(id);
@@ -165,7 +165,7 @@ export class LeaseService {
   }
 
   private leases(call: ServerCall): void {
-    const need: Need = (access) => {
+    const need: AccessCheck = (access) => {
       for (const { id } of this.store.leases()) {
         const refused = access.readLease(id);
         if (refused !== undefined) return refused;

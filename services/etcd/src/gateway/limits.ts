@@ -19,7 +19,7 @@ export function limitsOf(options: LimitOptions): CoreLimits {
   return {
     ...options.settings,
     quotaMemoryBytes: memoryQuotaOf(options.settings),
-    historyGivesWay: options.settings.autoCompactionRetention === "auto",
+    compactsEarly: options.settings.autoCompactionRetention === "auto",
     requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
     leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
     leastTtl: Math.ceil((1.5 * electionMs) / 1000),

@@ -23,7 +23,7 @@ import { type LeaderGate } from "./leader-gate.ts";
 import { respondAfter, swept } from "./long-work.ts";
 import { type MemberList } from "./members.ts";
 import { SnapshotStream } from "./snapshot.ts";
-import type { Operations } from "./operations.ts";
+import type { OperatorGate } from "./operator-gate.ts";
 import { inSteps } from "./steps.ts";
 
 const ALARM_GET = 0;
@@ -58,21 +58,21 @@ export class MaintenanceService {
     this.capacity = capacity;
   }
 
-  register(gate: LeaderGate, operations: Operations): void {
+  register(gate: LeaderGate, operators: OperatorGate): void {
     const path = (method: string): string => `/etcdserverpb.Maintenance/${method}`;
     gate.unary(path("Status"), (call) => this.status(call));
-    gate.unary(path("Alarm"), (call, message) => this.alarm(call, message, operations));
-    operations.unary(path("Defragment"), (call) => {
+    gate.unary(path("Alarm"), (call, message) => this.alarm(call, message, operators));
+    operators.unary(path("Defragment"), (call) => {
       const work = swept(call, this.store, true).then(() => (call.done ? undefined : this.group.defragment()));
       respondAfter(call, work, () => {
         call.respond(METHODS.defragment.response.toBytes({ header: this.header() }));
       });
     });
-    operations.unary(path("Hash"), (call) => this.hash(call));
-    operations.unary(path("Snapshot"), (call) => void this.snapshot(call));
-    operations.unary(path("HashKV"), (call, message) => this.hashKv(call, message));
-    operations.unary(path("MoveLeader"), (call, message) => this.moveLeader(call, message));
-    operations.unary(path("Downgrade"), (call, message) => downgrade(call, message));
+    operators.unary(path("Hash"), (call) => this.hash(call));
+    operators.unary(path("Snapshot"), (call) => void this.snapshot(call));
+    operators.unary(path("HashKV"), (call, message) => this.hashKv(call, message));
+    operators.unary(path("MoveLeader"), (call, message) => this.moveLeader(call, message));
+    operators.unary(path("Downgrade"), (call, message) => downgrade(call, message));
   }
 
   private header(): ReturnType<Headers["at"]> {
@@ -122,7 +122,7 @@ export class MaintenanceService {
     return all.filter(({ alarm }) => kind === ALARM.none || kind === alarm);
   }
 
-  private alarm(call: ServerCall, message: Buffer, operations: Operations): void {
+  private alarm(call: ServerCall, message: Buffer, operators: OperatorGate): void {
     const { action, memberId: member, alarm: kind } = METHODS.alarm.request.decode(message);
     const respond = (alarms: readonly AlarmMember[]): void => {
       call.respond(METHODS.alarm.response.toBytes({ header: this.header(), alarms }));
@@ -132,7 +132,7 @@ export class MaintenanceService {
       // through its log.
       return this.calls.whenReadable(call, undefined, () => respond(this.alarms(kind)));
     }
-    if (operations.refuses(call)) return;
+    if (operators.refuses(call)) return;
     if (kind === ALARM.none) return respond([]);
     const command = alarmCommand({ member, kind, raised: action === ALARM_ACTIVATE });
     this.calls.execute(call, command, (result) => {

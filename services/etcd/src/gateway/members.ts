@@ -34,7 +34,7 @@ export interface KnownMember extends MemberUrls {
 export interface Founding {
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly founders: ReadonlyMap<NodeId, MemberUrls>;
-  /** Goes into the cluster's id, so that clients notice when the cluster has gone back in time. It is "" if it never has. */
+  /** The salt of the cluster's id, by which clients notice a restore or a rollback. It is "" if there was none. */
   readonly salt: string;
 }
 
@@ -50,8 +50,8 @@ export interface MemberListOptions {
   readonly urlsOf: (node: NodeId, address: string) => MemberUrls | undefined;
 }
 
-const NOWHERE: MemberUrls = { peerUrls: [], clientUrls: [] };
-const NOTE = "#";
+const NO_URLS: MemberUrls = { peerUrls: [], clientUrls: [] };
+const ID_SEPARATOR = "#";
 
 export class MemberList {
   private readonly options: MemberListOptions;
@@ -67,19 +67,19 @@ export class MemberList {
   }
 
   get clusterId(): string {
-    this.look();
+    this.refresh();
     return this.id;
   }
 
   /** Members ordered by id. */
   get members(): readonly KnownMember[] {
-    this.look();
+    this.refresh();
     return this.known;
   }
 
   /** This node as a member, even before it has joined. The same object is returned until the configuration changes. */
   get self(): KnownMember {
-    this.look();
+    this.refresh();
     return this.own!;
   }
 
@@ -88,12 +88,12 @@ export class MemberList {
    * compute that id themselves.
    */
   addressOf({ node, id }: Pick<KnownMember, "node" | "id">, address: string): string {
-    this.look();
+    this.refresh();
     const isDerived = this.derivedId(node) === id;
-    return isDerived ? address : address + NOTE + id;
+    return isDerived ? address : address + ID_SEPARATOR + id;
   }
 
-  private look(): void {
+  private refresh(): void {
     const { group, founding, token, self } = this.options;
     const { configuration } = group.log;
     if (configuration === this.seen) return;
@@ -115,12 +115,12 @@ export class MemberList {
   }
 
   private describe({ node, part, address }: Pick<Member, "node" | "part" | "address">): KnownMember {
-    const [place = "", note] = address.split(NOTE, 2);
-    const urls = (): MemberUrls => this.options.urlsOf(node, place) ?? NOWHERE;
+    const [place = "", storedId] = address.split(ID_SEPARATOR, 2);
+    const urls = (): MemberUrls => this.options.urlsOf(node, place) ?? NO_URLS;
     const vacant = isUnstartedMember(node);
     return {
       node,
-      id: note ?? this.derivedId(node),
+      id: storedId ?? this.derivedId(node),
       isLearner: part === "learner",
       // These are getters because a member may later announce other ports or another name.
       get name() {

@@ -125,7 +125,7 @@ export class Responder {
     for (const response of this.responses) {
       const { call, pin, steppedAt } = response;
       if (call.done || pin.isLost) this.abort(response, REPLACED);
-      else if (pin.isInTheWay && this.clock.now() - steppedAt > STALLED_MS) {
+      else if (pin.blocksSweep && this.clock.now() - steppedAt > STALLED_MS) {
         this.abort(response, "etcdserver: the client does not read its response");
       }
     }

@@ -36,10 +36,10 @@ import { METHODS } from "../wire/methods.ts";
 import { limitsOf, MESSAGE_OVERHEAD } from "./limits.ts";
 import { type Founding, type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics/metrics.ts";
-import type { Denials } from "./operations.ts";
+import type { Denials } from "./operator-gate.ts";
 import { registerAdministration } from "./administration.ts";
 import { etcdViews } from "./views/etcd-views.ts";
-import { USUAL_ACCESS } from "./web-access.ts";
+import { DEFAULT_ACCESS } from "./web-access.ts";
 
 export interface EtcdServerOptions {
   readonly node: Node;
@@ -134,7 +134,7 @@ export class EtcdServer {
       onHttpRequest: (request, response) => this.http.onRequest(request, response),
     });
     this.server = hasHttpPorts ? new GrpcServer(grpc) : this.httpServer;
-    const access = member ?? USUAL_ACCESS;
+    const access = member ?? DEFAULT_ACCESS;
     // JSON requests get a higher size limit, because base64 makes values a third longer.
     const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps, maxConcurrentStreams };
     const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);

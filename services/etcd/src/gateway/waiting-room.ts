@@ -75,7 +75,7 @@ export class WaitingRoom {
     const bytes = requestBytes + CALL_BYTES;
     if (this.bytes + bytes > HELD_BYTES) return cancel(call, Status.resourceExhausted, "etcdserver: too many requests");
     this.bytes += bytes;
-    this.calls.add({ call, bytes, needsQuorum, until: this.parts.clock.now() + this.patienceMs(call), proceed });
+    this.calls.add({ call, bytes, needsQuorum, until: this.parts.clock.now() + this.maxWaitMs(call), proceed });
   }
 
   /** Calls `answer` when a new HTTP/2 connection may become ready. See `GrpcServerOptions.admit`. */
@@ -84,7 +84,7 @@ export class WaitingRoom {
     else this.handshakes.set(socket, { until: this.parts.clock.now() + ABANDONED_MS, answer });
   }
 
-  /** Lets everything go on that the member can serve now. Call this when the group's state has changed. */
+  /** Resumes the calls and handshakes that can be served now. Call this when the group's state has changed. */
   release(): void {
     if (this.calls.size + this.handshakes.size === 0 || this.mustWait(false)) return;
     for (const waiting of this.calls) {
@@ -130,7 +130,7 @@ export class WaitingRoom {
     this.bytes -= waiting.bytes;
   }
 
-  private patienceMs(call: ServerCall): number {
+  private maxWaitMs(call: ServerCall): number {
     const { timeoutMs } = this.parts;
     const deadlineMs = parseTimeout(call.metadata("grpc-timeout") ?? "");
     if (Number.isNaN(deadlineMs)) return timeoutMs;

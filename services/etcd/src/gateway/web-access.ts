@@ -14,7 +14,7 @@ export type WebAccess = Pick<MemberFlags, "origins" | "hosts" | "hasJsonGateway"
  * The default access rules. Unlike in etcd, no web page may use the JSON gateway, because a page could write to a node
  * on its visitor's machine.
  */
-export const USUAL_ACCESS: WebAccess = { origins: [], hosts: [], hasJsonGateway: true };
+export const DEFAULT_ACCESS: WebAccess = { origins: [], hosts: [], hasJsonGateway: true };
 
 export function allowsOrigin(origins: WebAccess["origins"], origin: string): boolean {
   return origins.includes("*") || origins.includes(origin);

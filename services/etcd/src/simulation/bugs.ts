@@ -36,7 +36,7 @@ export const BUGS: readonly PlantedBug[] = [
       const pin = machine.pin.bind(machine);
       machine.pin = () => {
         const lost = pin();
-        return Object.defineProperty(lost, "isLost", { get: () => lost.isInTheWay, set() {} });
+        return Object.defineProperty(lost, "isLost", { get: () => lost.blocksSweep, set() {} });
       };
     },
   },

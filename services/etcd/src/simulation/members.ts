@@ -14,7 +14,7 @@ import { GatewayCore } from "../gateway/core.ts";
 import { Headers } from "../gateway/headers.ts";
 import { limitsOf } from "../gateway/limits.ts";
 import { MemberList, type MemberUrls } from "../gateway/members.ts";
-import { Operations } from "../gateway/operations.ts";
+import { OperatorGate } from "../gateway/operator-gate.ts";
 import { type EtcdSettings, settings } from "../settings.ts";
 import { EtcdStore } from "../state/store.ts";
 import type { Frame } from "./frames.ts";
@@ -100,7 +100,7 @@ export class EtcdMembers {
     );
     const changes = { change: changeGroup(group), maxLearners: undefined, token: TOKEN };
     const cluster = new ClusterService({ ...changes, memberList, store, calls, headers });
-    cluster.register(gate, new Operations(gate, calls));
+    cluster.register(gate, new OperatorGate(gate, calls));
     return router;
   }
 }

@@ -35,7 +35,7 @@ const LIMITS: CoreLimits = {
   maxRequestBytes: 1 << 20,
   quotaBytes: 1 << 30,
   quotaMemoryBytes: 1 << 30,
-  historyGivesWay: true,
+  compactsEarly: true,
   leastTtl: 2,
   maxTxnOps: 10,
 };

@@ -13,8 +13,8 @@ export function hashText(text: string): number {
 }
 
 /** Adds a number below 2^53 to a 32-bit hash. */
-export function mix(seed: number, value: number): number {
-  let hash = Math.imul(seed ^ (value | 0), 0x85ebca6b) ^ ((value / 0x1_0000_0000) | 0);
+export function mix(previous: number, value: number): number {
+  let hash = Math.imul(previous ^ (value | 0), 0x85ebca6b) ^ ((value / 0x1_0000_0000) | 0);
   hash = Math.imul(hash ^ (hash >>> 15), 0xc2b2ae35);
   return hash ^ (hash >>> 13);
 }

@@ -17,7 +17,7 @@ import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
  * changes are superseded. It also holds if the superseded values on disk add up to a quarter of the segment's size in
  * memory.
  */
-const WORTHWHILE = 4;
+const REWRITE_RATIO = 4;
 
 export class Sweeper {
   /** Index of the next segment to examine. */
@@ -98,7 +98,7 @@ export class Sweeper {
 }
 
 function isWorthwhile({ superseded, supersededBytes, count, footprint }: Segment): boolean {
-  return superseded * WORTHWHILE >= count || supersededBytes * WORTHWHILE >= footprint;
+  return superseded * REWRITE_RATIO >= count || supersededBytes * REWRITE_RATIO >= footprint;
 }
 
 function placesOf(segment: Segment): readonly LogPosition[] {

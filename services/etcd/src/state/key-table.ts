@@ -23,8 +23,8 @@ const PART_BITS = 6;
 const FIRST_KEYS = 4;
 /** Memory for each key that a hash table has room for, in bytes: a sequence number, a hash, and two slots. */
 const KEY_BYTES = 8 + 4 + 2 * 4;
-/** The hash seed differs in each process, so that clients cannot prepare keys with colliding hashes. */
-const SEED = randomInt(2 ** 32) | 0;
+/** The hash's salt differs in each process, so that clients cannot prepare keys with colliding hashes. */
+const SALT = randomInt(2 ** 32) | 0;
 
 export class KeyTable {
   private readonly log: ChangeLog;
@@ -145,11 +145,11 @@ class Part {
 }
 
 /**
- * Hashes a key with seeded FNV-1a, followed by a mixing step so that every character affects the low bits. The result
+ * Hashes a key with salted FNV-1a, followed by a mixing step so that every character affects the low bits. The result
  * has 31 bits, so that V8 keeps it an integer.
  */
 function hashOf(key: Binary): number {
-  let hash = SEED;
+  let hash = SALT;
   for (let at = 0; at < key.length; at++) {
     hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
   }

@@ -47,22 +47,22 @@ export class Keyspace {
   /** Sum of the hashes of the newest changes of all existing keys. */
   liveHash = 0;
   /** A running hash over all changes ever made, in order. It is part of the digest. */
-  history = 0;
+  historyHash = 0;
   /** Size of all existing keys and their values in bytes. */
   liveBytes = 0;
   /** Number of open snapshots and of unreleased {@link hold} calls. While there are any, no history is removed. */
-  pins = 0;
+  holds = 0;
   /**
    * The long reads that are in progress (see `Pin`). If a compaction comes after such a read began, the compacted
    * history is not removed until the read has ended.
    */
-  readonly readers: Set<{ readonly isInTheWay: boolean; isLost: boolean }> = new Set();
+  readonly readers: Set<{ readonly blocksSweep: boolean; isLost: boolean }> = new Set();
   /** Number of keys that any command or reader has examined since work last paused. */
   private examined = 0;
 
   /** Whether a snapshot or a reader currently keeps compacted history from being removed. */
   get isPinned(): boolean {
-    return this.pins > 0 || [...this.readers].some((reader) => reader.isInTheWay);
+    return this.holds > 0 || [...this.readers].some((reader) => reader.blocksSweep);
   }
 
   /** Counts the work of reading a change's value, and returns whether the caller must pause now. See {@link spend}. */
@@ -120,7 +120,7 @@ export class Keyspace {
       if (version > 1) create = last.segment.createAt(last.slot);
     }
     const change = { key, revision, sub: this.changes++, create, version, lease, value };
-    this.history = mix(this.history, this.recordAfter(change, id, last));
+    this.historyHash = mix(this.historyHash, this.recordAfter(change, id, last));
   }
 
   /** Deletes a key that exists now. */
@@ -135,7 +135,7 @@ export class Keyspace {
    */
   append(change: Change): void {
     const id = this.keys.find(change.key);
-    this.history = mix(this.history, this.recordAfter(change, id, this.newestOf(id)));
+    this.historyHash = mix(this.historyHash, this.recordAfter(change, id, this.newestOf(id)));
   }
 
   /**
@@ -144,12 +144,12 @@ export class Keyspace {
    */
   hold(): Hold {
     const values = this.values.hold();
-    let pins = 1;
-    this.pins++;
+    let holds = 1;
+    this.holds++;
     return {
       end: () => {
-        this.pins -= pins;
-        pins = 0;
+        this.holds -= holds;
+        holds = 0;
         values.end();
       },
     };
@@ -230,7 +230,7 @@ export class Keyspace {
     for (const more of [this.auth.digest(), this.alarms.digest()]) {
       if (more !== 0) hash = mix(hash, more);
     }
-    return (this.history & 0x1f_ffff) * 0x1_0000_0000 + (hash >>> 0);
+    return (this.historyHash & 0x1f_ffff) * 0x1_0000_0000 + (hash >>> 0);
   }
 
   /**
@@ -262,7 +262,7 @@ export class Keyspace {
     if (id === undefined) this.tree.insert(key, this.keys.add(key, sequence), isLive);
     else {
       this.keys.update(id, sequence);
-      if (isLive !== wasLive) this.tree.enliven(key, isLive ? 1 : -1);
+      if (isLive !== wasLive) this.tree.adjustLiveCount(key, isLive ? 1 : -1);
     }
     this.noteNewest(key, place);
     return hash;

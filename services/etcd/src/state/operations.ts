@@ -9,7 +9,7 @@ import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { byteOrder, type Lease } from "./leases.ts";
 import { type DeleteRangeResult, type PutResult } from "./results.ts";
-import { Room, select } from "./selection.ts";
+import { CopyBudget, select } from "./selection.ts";
 import { sortInSteps } from "./sort.ts";
 import { View } from "./view.ts";
 
@@ -49,12 +49,12 @@ export function put(keyspace: Keyspace, request: PutRequest): PutResult {
 export function* deleteRange(
   keyspace: Keyspace,
   request: DeleteRangeRequest,
-  room: Room = new Room(),
+  budget: CopyBudget = new CopyBudget(),
 ): Work<DeleteRangeResult> {
   const before = View.now(keyspace);
   const places = () => before.walk(request);
   const source = { keyspace, places, keysOnly: false };
-  const prevKvs = request.prevKv ? (yield* select(source, Infinity, room)).kvs : [];
+  const prevKvs = request.prevKv ? (yield* select(source, Infinity, budget)).kvs : [];
   let deleted = 0;
   for (const place of places()) {
     if (place === undefined) {

@@ -26,7 +26,7 @@ export class Pin {
    * Whether this pin keeps history from being removed. That is the case once a compaction has happened after the pin
    * was taken.
    */
-  get isInTheWay(): boolean {
+  get blocksSweep(): boolean {
     return this.compactRevision < this.keyspace.compactRevision;
   }
 

@@ -6,7 +6,7 @@ import { type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import type { LogPosition } from "./log.ts";
-import { type KeyValues, type Room, select, selectOne } from "./selection.ts";
+import { type CopyBudget, type KeyValues, select, selectOne } from "./selection.ts";
 import { sortInSteps } from "./sort.ts";
 import { type Stepwise, View } from "./view.ts";
 
@@ -33,7 +33,7 @@ export function checkRevision(now: View, revision: number): Failure | undefined 
 }
 
 /** Executes a range request that has passed {@link checkRevision}. */
-export function* range(now: View, request: RangeRequest, room: Room): Work<RangeResult> {
+export function* range(now: View, request: RangeRequest, budget: CopyBudget): Work<RangeResult> {
   const { keyspace, revision } = now;
   const isPast = request.revision > 0 && request.revision < revision;
   const view = isPast ? new View(keyspace, request.revision) : now;
@@ -42,7 +42,7 @@ export function* range(now: View, request: RangeRequest, room: Room): Work<Range
   if (request.rangeEnd === "") {
     const put = view.get(request.key);
     const isWanted = put !== undefined && !countOnly && passes(request, put);
-    const kvs = isWanted ? selectOne(keyspace, put, keysOnly, room) : NONE;
+    const kvs = isWanted ? selectOne(keyspace, put, keysOnly, budget) : NONE;
     return { type: "range", revision, kvs, more: false, count: put === undefined ? 0 : 1 };
   }
   if (countOnly) {
@@ -54,7 +54,7 @@ export function* range(now: View, request: RangeRequest, room: Room): Work<Range
     const all = yield* sorted(keyspace, request, places(), limit + 1);
     places = () => paced(keyspace, all);
   }
-  const { kvs, more } = yield* select({ keyspace, places, keysOnly }, limit, room);
+  const { kvs, more } = yield* select({ keyspace, places, keysOnly }, limit, budget);
   const count = more || filters(request) ? yield* view.count(request) : kvs.length;
   return { type: "range", revision, kvs, more, count };
 }

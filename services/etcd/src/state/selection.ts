@@ -40,7 +40,7 @@ const pageWriter = new Writer();
  * Tracks how many more key-value pairs one request may copy into its result. A result that needs more becomes a {@link
  * Selection}, whose pairs are read only while they are sent.
  */
-export class Room {
+export class CopyBudget {
   private bytes: number = PAGE_BYTES;
   private cost: number = STEP_COST;
 
@@ -205,7 +205,7 @@ function* batchesOf(
 export function* select(
   source: Source,
   limit: number,
-  room: Room,
+  budget: CopyBudget,
 ): Work<{ readonly kvs: KeyValues; readonly more: boolean }> {
   const { keyspace, keysOnly } = source;
   const fitting: LogPosition[] = [];
@@ -217,16 +217,16 @@ export function* select(
     }
     more = length === limit;
     if (more) break;
-    if (length++ === fitting.length && room.take(place, keysOnly)) fitting.push(place);
+    if (length++ === fitting.length && budget.take(place, keysOnly)) fitting.push(place);
     byteLength += fieldLength(lengthAt(place, keysOnly));
   }
   if (fitting.length < length) return { kvs: new Selection(source, length, byteLength), more };
   return { kvs: fitting.map((place) => keyspace.keyValueAt(place, keysOnly)), more };
 }
 
-/** Selects a single pair. It is copied if it fits into `room`, and otherwise returned as a {@link Selection}. */
-export function selectOne(keyspace: Keyspace, put: LogPosition, keysOnly: boolean, room: Room): KeyValues {
-  if (room.take(put, keysOnly)) return [keyspace.keyValueAt(put, keysOnly)];
+/** Selects a single pair. It is copied if it fits into `budget`, and otherwise returned as a {@link Selection}. */
+export function selectOne(keyspace: Keyspace, put: LogPosition, keysOnly: boolean, budget: CopyBudget): KeyValues {
+  if (budget.take(put, keysOnly)) return [keyspace.keyValueAt(put, keysOnly)];
   const source = { keyspace, places: () => [put], keysOnly };
   return new Selection(source, 1, fieldLength(lengthAt(put, keysOnly)));
 }

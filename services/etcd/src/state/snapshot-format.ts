@@ -82,12 +82,12 @@ export class KeyspaceRows implements RowSource {
     this.auth = keyspace.auth.digest() === 0 ? undefined : keyspace.auth.state;
     this.alarms = keyspace.alarms.all;
     this.digest = keyspace.digest();
-    keyspace.pins++;
+    keyspace.holds++;
   }
 
   writeHeader(writer: Writer): void {
     const { revision, compactRevision } = this;
-    const history = this.keyspace.history >>> 0;
+    const history = this.keyspace.historyHash >>> 0;
     headerCodec.write(writer, { revision, compacted: compactRevision + 1, history });
   }
 
@@ -149,7 +149,7 @@ export class KeyspaceRows implements RowSource {
   }
 
   close(): void {
-    this.keyspace.pins--;
+    this.keyspace.holds--;
   }
 }
 
@@ -175,7 +175,7 @@ export class KeyspaceReader implements RowSink {
     const { revision, compacted, history } = headerCodec.read(reader);
     this.revision = revision;
     this.keyspace.compactRevision = compacted - 1;
-    this.keyspace.history = history | 0;
+    this.keyspace.historyHash = history | 0;
   }
 
   readRow(kind: number, reader: Reader): void {

@@ -54,7 +54,7 @@ import { deleteRange, put, refuseLease, refusePut, revoke } from "./operations.t
 import { Pin } from "./pin.ts";
 import { checkRevision, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
-import { listOf, Room } from "./selection.ts";
+import { CopyBudget, listOf } from "./selection.ts";
 import { sizesOf, type StoreSizes } from "./sizes.ts";
 import { transact } from "./txn.ts";
 import { copyValue, nameValues, readNeededValues } from "./value-names.ts";
@@ -115,7 +115,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   applyInSlices(command: Uint8Array): Begun {
     this.applyTimer?.begin();
     try {
-      return this.admit(command);
+      return this.authorizeAndRun(command);
     } catch (error) {
       // A malformed command is detected before it changes anything, so it can simply be rejected.
       if (!(error instanceof MalformedInput)) throw error;
@@ -160,7 +160,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     const view = this.view();
     this.operations.add(0, 0, 1);
     const refused = checkRange(request) ?? checkRevision(view, request.revision);
-    return refused === undefined ? range(view, request, new Room()) : failing(refused);
+    return refused === undefined ? range(view, request, new CopyBudget()) : failing(refused);
   }
 
   /** As {@link rangeInSteps}, for a read-only transaction ({@link isReadOnly}). */
@@ -335,7 +335,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /** Executes a command if its user has the necessary permissions. */
-  private admit(command: Uint8Array): Begun {
+  private authorizeAndRun(command: Uint8Array): Begun {
     const [caller, request] = splitCaller(command);
     const { auth, alarms } = this.keyspace;
     if (alarms.has(ALARM.corrupt) && isAboutData(request)) return FAILURES.corrupt;

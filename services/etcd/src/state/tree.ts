@@ -11,9 +11,9 @@ import { type Binary } from "../wire/binary.ts";
 import { type KeyId, type KeyTable } from "./key-table.ts";
 import { isPut, type LogPosition } from "./log.ts";
 
-const MOST = 64;
+const NODE_CAPACITY = 64;
 /** Number of keys in a leaf that was filled in ascending order. */
-export const LEAF_KEYS: number = MOST - 4;
+export const LEAF_KEYS: number = NODE_CAPACITY - 4;
 /** Estimated memory per key in bytes: its id, and its share of the leaves' unused space and of the inner nodes. */
 const KEY_BYTES = 16;
 
@@ -85,7 +85,7 @@ export class KeyTree {
   }
 
   /** Updates the counts after a key in the tree was created again (+1) or deleted (-1). */
-  enliven(key: Binary, by: 1 | -1): void {
+  adjustLiveCount(key: Binary, by: 1 | -1): void {
     let node = this.root;
     while (node.children !== undefined) {
       node.live += by;
@@ -111,7 +111,7 @@ export class KeyTree {
       for (let i = 0; i < at; i++) before += node.children[i]!.live;
       node = node.children[at]!;
     }
-    return before + this.countLive(node.ids, this.placeOf(node, key));
+    return before + this.countLive(node.ids, this.indexOf(node, key));
   }
 
   /**
@@ -129,7 +129,7 @@ export class KeyTree {
   firstLive(from: Binary, node: Node = this.root): LogPosition | undefined {
     if (node.live === 0) return undefined;
     if (node.children === undefined) {
-      const id = node.ids.slice(this.placeOf(node, from)).find((each) => isPut(this.keys.newestOf(each)));
+      const id = node.ids.slice(this.indexOf(node, from)).find((each) => isPut(this.keys.newestOf(each)));
       return id === undefined ? undefined : this.keys.newestOf(id);
     }
     for (let at = childFor(node, from); at < node.children.length; at++) {
@@ -140,7 +140,7 @@ export class KeyTree {
   }
 
   /** Index of the first key that is not less than `key`. */
-  private placeOf({ ids }: Leaf, key: Binary): number {
+  private indexOf({ ids }: Leaf, key: Binary): number {
     let low = 0;
     let high = ids.length;
     while (low < high) {
@@ -166,15 +166,15 @@ export class KeyTree {
       // Try the end of the leaf first, because keys often come in ascending order.
       const isLast = length === 0 || this.keys.compare(ids[length - 1]!, key) < 0;
       if (isLast) ids.push(id);
-      else ids.splice(this.placeOf(node, key), 0, id);
-      return length === MOST ? this.splitLeaf(node, isLast) : undefined;
+      else ids.splice(this.indexOf(node, key), 0, id);
+      return length === NODE_CAPACITY ? this.splitLeaf(node, isLast) : undefined;
     }
     const at = childFor(node, key);
     const right = this.insertInto(node.children[at]!, key, id, live);
     if (right === undefined) return undefined;
     node.children.splice(at + 1, 0, right.node);
     node.bounds.splice(at, 0, right.bound);
-    return node.children.length > MOST ? splitInner(node) : undefined;
+    return node.children.length > NODE_CAPACITY ? splitInner(node) : undefined;
   }
 
   /**
@@ -183,7 +183,7 @@ export class KeyTree {
    *   that ascending insertions do not leave half-empty leaves.
    */
   private splitLeaf(node: Leaf, isAscending: boolean): Split {
-    const ids = node.ids.splice(isAscending ? LEAF_KEYS : MOST >> 1);
+    const ids = node.ids.splice(isAscending ? LEAF_KEYS : NODE_CAPACITY >> 1);
     const live = this.countLive(ids);
     node.live -= live;
     const { segment, slot } = this.keys.newestOf(ids[0]!);
@@ -192,7 +192,7 @@ export class KeyTree {
 
   private removeFrom(node: Node, key: Binary): void {
     if (node.children === undefined) {
-      const place = this.placeOf(node, key);
+      const place = this.indexOf(node, key);
       const id = node.ids[place];
       const isFound = id !== undefined && this.keys.compare(id, key) === 0;
       invariant(isFound, "only a key in the tree is removed");
@@ -215,8 +215,8 @@ export class KeyTree {
   ): boolean {
     if (node.children === undefined) {
       const { ids } = node;
-      const stop = end === undefined ? ids.length : this.placeOf(node, end);
-      for (let at = from === "" ? 0 : this.placeOf(node, from); at < stop; at++) {
+      const stop = end === undefined ? ids.length : this.indexOf(node, end);
+      for (let at = from === "" ? 0 : this.indexOf(node, from); at < stop; at++) {
         if (!visit(this.keys.newestOf(ids[at]!))) return false;
       }
       return true;
@@ -258,7 +258,7 @@ function appendTo(node: Node, leaf: Split): Split | undefined {
   if (right === undefined) return undefined;
   node.children.push(right.node);
   node.bounds.push(right.bound);
-  return node.children.length > MOST ? splitInner(node) : undefined;
+  return node.children.length > NODE_CAPACITY ? splitInner(node) : undefined;
 }
 
 function splitInner(node: Inner): Split {
@@ -279,7 +279,7 @@ function merged(node: Inner, at: number): boolean {
   const right = node.children[at + 1]!;
   const size = sizeOf(left) + sizeOf(right);
   const empty = size === sizeOf(left) || size === sizeOf(right);
-  if (size > (MOST * 3) >> 2 && !empty) return false;
+  if (size > (NODE_CAPACITY * 3) >> 2 && !empty) return false;
   if (left.children === undefined && right.children === undefined) {
     left.ids.push(...right.ids);
   } else if (left.children !== undefined && right.children !== undefined) {

@@ -17,13 +17,13 @@ import { type Keyspace } from "./keyspace.ts";
 import { deleteRange, put, refusePut } from "./operations.ts";
 import { checkRevision, range } from "./range.ts";
 import { type OpResult, type TxnResult } from "./results.ts";
-import { Room } from "./selection.ts";
+import { CopyBudget } from "./selection.ts";
 import { View } from "./view.ts";
 
 /** The state that each operation of a transaction passes on to the next. */
 interface Progress {
   view: View;
-  readonly room: Room;
+  readonly budget: CopyBudget;
 }
 
 /** The branches that a transaction takes. */
@@ -54,7 +54,7 @@ export function* transact(before: View, request: TxnRequest): Work<TxnResult | F
   const path = yield* pathOf(before, request);
   const refused = refusePuts(before.keyspace, path, { from: undefined }) ?? refuseRanges(before, path);
   if (refused !== undefined) return refused;
-  const progress = { view: before, room: new Room() };
+  const progress = { view: before, budget: new CopyBudget() };
   const responses = yield* run(progress, path);
   const { succeeded } = path;
   return { type: "txn", revision: progress.view.revision, succeeded, responses };
@@ -115,21 +115,21 @@ function refuseRange(view: View, revision: number): Failure | undefined {
 }
 
 function* run(progress: Progress, path: Path): Work<OpResult[]> {
-  const { room } = progress;
+  const { budget } = progress;
   const { keyspace } = progress.view;
   const responses: OpResult[] = [];
   let next = 0;
   for (const op of path.ops) {
     switch (op.type) {
       case "range":
-        responses.push(yield* range(progress.view, op.range, room));
+        responses.push(yield* range(progress.view, op.range, budget));
         break;
       case "put":
         responses.push(put(keyspace, op.put));
         progress.view = View.now(keyspace);
         break;
       case "deleteRange":
-        responses.push(yield* deleteRange(keyspace, op.deleteRange, room));
+        responses.push(yield* deleteRange(keyspace, op.deleteRange, budget));
         progress.view = View.now(keyspace);
         break;
       case "txn": {

@@ -13,8 +13,8 @@ import { binaryOf, bytesOf } from "../../wire/binary.ts";
 import { type Calls, fail } from "../calls.ts";
 import { type Headers } from "../headers.ts";
 import { type LeaderGate } from "../leader-gate.ts";
-import type { Operations } from "../operations.ts";
-import { type Need, needsRoot } from "./callers.ts";
+import type { OperatorGate } from "../operator-gate.ts";
+import { type AccessCheck, needsRoot } from "./callers.ts";
 import { logIn } from "./log-in.ts";
 import { type Passwords } from "./passwords.ts";
 import { type Tokens } from "./tokens.ts";
@@ -37,10 +37,10 @@ export class AuthService {
     this.passwords = passwords;
   }
 
-  register(gate: LeaderGate, operations: Operations): void {
+  register(gate: LeaderGate, operators: OperatorGate): void {
     const on = (method: string, handler: UnaryHandler): void => gate.unary(`/etcdserverpb.Auth/${method}`, handler);
     const operation = (method: string, handler: UnaryHandler): void =>
-      operations.unary(`/etcdserverpb.Auth/${method}`, handler);
+      operators.unary(`/etcdserverpb.Auth/${method}`, handler);
     const changes = (method: string, changeIn: (message: Buffer) => AuthChange): void =>
       operation(method, (call, message) => this.change(call, changeIn(message)));
     on("Authenticate", (call, message) => this.authenticate(call, message));
@@ -158,7 +158,7 @@ export class AuthService {
     });
   }
 
-  private read(call: ServerCall, need: Need, respond: () => void): void {
+  private read(call: ServerCall, need: AccessCheck, respond: () => void): void {
     this.calls.whenReadable(call, need, respond);
   }
 

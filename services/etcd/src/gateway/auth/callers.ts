@@ -17,9 +17,9 @@ import { type Tokens } from "./tokens.ts";
  * Checks a permission that a call needs. It returns the reason for rejecting the call, or undefined if the call is
  * allowed.
  */
-export type Need = (access: Access) => Failure | undefined;
+export type AccessCheck = (access: Access) => Failure | undefined;
 
-export const needsRoot: Need = (access) => access.root();
+export const needsRoot: AccessCheck = (access) => access.root();
 
 type Client = Pick<ServerCall, "metadata" | "socket">;
 
@@ -63,7 +63,7 @@ export class Callers {
    * Returns the reason for rejecting a call, or undefined if it is allowed. The check uses the users and roles that
    * this member has applied so far.
    */
-  denialOf(call: Client, need: Need): Failure | undefined {
+  denialOf(call: Client, need: AccessCheck): Failure | undefined {
     if (!this.store.accounts.enabled) return undefined;
     const caller = this.of(call);
     return "type" in caller ? caller : need(this.store.accessOf(caller));

@@ -50,14 +50,14 @@ interface Claims {
 }
 
 /** Number of verified tokens to cache, because verifying a signature takes longer than most requests. */
-const REMEMBERED = 10_000;
+const CACHED_TOKENS = 10_000;
 const VERIFY_ONLY: Failure = { type: "error", code: 2, message: "auth: token signing attempted with verify-only key" };
 
 export class JsonWebTokens implements Tokens {
   private readonly accounts: () => Accounts;
   private readonly wallMs: () => number;
   private readonly options: JwtOptions;
-  private readonly checked = new BoundedMap<string, Claims>(REMEMBERED);
+  private readonly checked = new BoundedMap<string, Claims>(CACHED_TOKENS);
 
   constructor(accounts: () => Accounts, wallMs: () => number, options: JwtOptions) {
     this.accounts = accounts;

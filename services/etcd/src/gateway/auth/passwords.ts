@@ -29,7 +29,7 @@ export class Passwords {
    * Cache of passwords that have been verified. It avoids repeating bcrypt for etcdctl, which logs in again for every
    * command. The passwords are kept only as HMACs, under a key that only this process has.
    */
-  private readonly proven = new BoundedMap<string, true>(1000);
+  private readonly verified = new BoundedMap<string, true>(1000);
   private readonly secret = randomBytes(32);
   private worker: Worker | undefined;
   /** The tail of the task queue. It resolves when all waiting calls have been served. */
@@ -58,14 +58,14 @@ export class Passwords {
    */
   async matches(call: Call, password: string, hash: string): Promise<boolean | undefined> {
     const proof = hash + createHmac("sha256", this.secret).update(password).digest("base64");
-    if (this.proven.has(proof)) return true;
+    if (this.verified.has(proof)) return true;
     return this.inTurn(call, password, async () => {
       // Check the cache again, because an earlier call in the queue may have verified this password. After a restart,
       // all of a user's clients log in at once.
-      if (this.proven.has(proof)) return true;
+      if (this.verified.has(proof)) return true;
       const isEqual = await this.ask({ password, hash: hash === "" ? NO_PASSWORD : hash });
       const matches = isEqual === true && hash !== "";
-      if (matches) this.proven.set(proof, true);
+      if (matches) this.verified.set(proof, true);
       return matches;
     });
   }

@@ -8,7 +8,7 @@ import type { ServerCall } from "@quorate/grpc";
 import { type User } from "../../state/auth/auth-table.ts";
 import { type Failure, FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
-import { type Callers, type Need } from "./callers.ts";
+import { type AccessCheck, type Callers } from "./callers.ts";
 
 export class StreamUser {
   private readonly call: ServerCall;
@@ -24,7 +24,7 @@ export class StreamUser {
   }
 
   /** Returns the reason why the stream's user does not have a permission now, or undefined if the user has it. */
-  denialOf(need: Need): Failure | undefined {
+  denialOf(need: AccessCheck): Failure | undefined {
     const { accounts } = this.store;
     if (!accounts.enabled) return undefined;
     if (this.user === undefined) {

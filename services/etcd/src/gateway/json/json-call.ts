@@ -52,7 +52,7 @@ const RESULT_HEADERS = { ...JSON_TYPE, "Grpc-Metadata-Content-Type": "applicatio
 const WHOLE_CHARACTERS = 64 << 20;
 
 /** HTTP headers that count as gRPC metadata even without the prefix `grpc-metadata-`. */
-const PASSED = new Set(["authorization", OPERATOR_HEADER]);
+const METADATA_HEADERS = new Set(["authorization", OPERATOR_HEADER]);
 
 export class JsonCall implements ServerCall {
   onCancel: (() => void) | undefined = undefined;
@@ -105,7 +105,7 @@ export class JsonCall implements ServerCall {
 
   metadata(name: string): string | undefined {
     const { headers } = this.request;
-    const value = headers[`grpc-metadata-${name}`] ?? (PASSED.has(name) ? headers[name] : undefined);
+    const value = headers[`grpc-metadata-${name}`] ?? (METADATA_HEADERS.has(name) ? headers[name] : undefined);
     return Array.isArray(value) ? value[0] : value;
   }
 

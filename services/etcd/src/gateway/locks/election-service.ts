@@ -8,7 +8,7 @@ import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { type KeyValue } from "../../wire/kv.ts";
 import { type LeaderKeyMessage, METHODS, type RequestOpMessage } from "../../wire/methods.ts";
-import { type Callers, type Need } from "../auth/callers.ts";
+import { type AccessCheck, type Callers } from "../auth/callers.ts";
 import { StreamUser } from "../auth/stream-user.ts";
 import { type Calls, fail } from "../calls.ts";
 import { type Headers } from "../headers.ts";
@@ -145,7 +145,7 @@ function rangeOf(election: Binary): { readonly key: Binary; readonly rangeEnd: B
   return { key: `${election}/`, rangeEnd: prefixEnd(`${election}/`) };
 }
 
-function toRead(election: Binary): Need {
+function toRead(election: Binary): AccessCheck {
   const { key, rangeEnd } = rangeOf(election);
   return (access) => access.read(key, rangeEnd);
 }

@@ -4,7 +4,7 @@
  */
 
 import { type EtcdStore } from "../../state/store.ts";
-import { type Watcher, type WatchTarget } from "../watch/watch-cohort.ts";
+import { type Watcher, type WatchTarget } from "../watch/watcher-group.ts";
 import { type WatchHub } from "../watch/watch-hub.ts";
 
 export class KeyListener implements Watcher {

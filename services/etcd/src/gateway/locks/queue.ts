@@ -94,12 +94,12 @@ export class Queue {
     const prefix = binaryOf(name);
     const key = `${prefix}/${lease}`;
     const command = requestCommand("txn", entryOf(bytesOf(key), lease, value));
-    const placeOf = (result: TxnResult): LockTicket => {
+    const ticketOf = (result: TxnResult): LockTicket => {
       return { key, lease, revision: createdBy(result), putAt: result.revision };
     };
     const onResult = (result: EtcdResult): void => {
       if (result.type !== "txn") return;
-      const place = placeOf(result);
+      const place = ticketOf(result);
       // Decide what to do if the call is cancelled. If the participant's key already existed and was first in the
       // queue, an earlier call with the same lease may own the lock through it, so keep the key. In all other cases,
       // delete it.
@@ -111,7 +111,7 @@ export class Queue {
     // If the call was cancelled before its put was applied, delete the key that the put has created.
     const onLate = (result: EtcdResult): void => {
       const isOwn = withdraw === undefined && result.type === "txn" && result.succeeded;
-      if (isOwn) this.leave(call, placeOf(result));
+      if (isOwn) this.leave(call, ticketOf(result));
     };
     this.calls.execute(call, command, onResult, onLate);
   }

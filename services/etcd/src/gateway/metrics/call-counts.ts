@@ -90,30 +90,30 @@ export class CallCounts implements CallObserver {
   }
 
   onStarted(path: string, call: Pick<ServerCall, "metadata">): void {
-    const counts = this.byPath.get(path) ?? this.meet(path);
+    const counts = this.byPath.get(path) ?? this.countsOf(path);
     counts.started++;
     const version = call.metadata("client-api-version") ?? UNKNOWN_VERSION;
-    (this.byVersion.get(version) ?? this.meetVersion(version))[counts.type === "unary" ? "unary" : "stream"]++;
+    (this.byVersion.get(version) ?? this.versionCountsOf(version))[counts.type === "unary" ? "unary" : "stream"]++;
     this.next?.onStarted(path, call);
   }
 
   onHandled(path: string, code: StatusCode, durationMs: number): void {
-    const counts = this.byPath.get(path) ?? this.meet(path);
+    const counts = this.byPath.get(path) ?? this.countsOf(path);
     counts.handled[code]!++;
     counts.durations.observe(durationMs / 1000);
     (code === Status.ok ? counts.succeeded : counts.failed).observe(durationMs / 1000);
     this.next?.onHandled(path, code, durationMs);
   }
 
-  /** Clients choose the texts of their versions, so the number and the form of those that we keep are limited. */
-  private meetVersion(text: string): VersionCounts {
+  /** Returns the counters of a client version. Clients may send any text, so we limit the versions' number and form. */
+  private versionCountsOf(text: string): VersionCounts {
     const version = this.byVersion.size < MOST_VERSIONS && /^[\w.+-]{1,32}$/.test(text) ? text : UNKNOWN_VERSION;
     const counts = this.byVersion.get(version) ?? { unary: 0, stream: 0 };
     this.byVersion.set(version, counts);
     return counts;
   }
 
-  private meet(path: string): MethodCounts {
+  private countsOf(path: string): MethodCounts {
     const [, service = "", method = ""] = path.split("/");
     const type = typeOf(path);
     const handled = CODE_NAMES.map(() => 0);

@@ -18,11 +18,11 @@ import { textOf } from "./key-text.ts";
  * If more than this many keys share a prefix up to their next slash, a listing shows them as one entry, like a
  * directory.
  */
-const UNFOLDED = 10;
+const FOLD_ABOVE_KEYS = 10;
 /**
  * One poll for changes examines at most this many changes of the store, including changes to keys that are not watched.
  */
-const EXAMINED = 50_000;
+const CHANGES_PER_POLL = 50_000;
 const SHARED = /\/shared-[^/]*$/;
 
 export class VisibleKeys {
@@ -98,7 +98,7 @@ export class VisibleKeys {
     const end = endOf(prefixEnd(prefix));
     let examined = 0;
     for (const place of this.keyspace.log.from(after + 1)) {
-      if (++examined > EXAMINED) return { changes, isIncomplete: true };
+      if (++examined > CHANGES_PER_POLL) return { changes, isIncomplete: true };
       if (!isWithin(place, prefix, end) || !this.mayRead(keyAt(place))) continue;
       if (changes.length === PAGE) return { changes, isIncomplete: true };
       const [key, longest] = [keyAt(place), prefix.length + NAME_LENGTH];
@@ -131,7 +131,7 @@ export class VisibleKeys {
    */
   private folderOf(key: Binary, prefix: Binary): Binary | undefined {
     const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);
-    return folder !== "" && this.count(this.spansOf(folder)) > UNFOLDED ? folder : undefined;
+    return folder !== "" && this.count(this.spansOf(folder)) > FOLD_ABOVE_KEYS ? folder : undefined;
   }
 
   private spansOf(prefix: Binary): readonly Span[] {

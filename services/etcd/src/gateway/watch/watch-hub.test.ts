@@ -9,7 +9,7 @@ import { Segment } from "../../state/segment.ts";
 import { EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
 import { METHODS } from "../../wire/methods.ts";
-import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
+import { type Watcher, type WatchTarget } from "./watcher-group.ts";
 import { WatchHub } from "./watch-hub.ts";
 
 class FakeWatcher implements Watcher {

@@ -1,17 +1,17 @@
 /**
  * Delivers the store's changes to watchers, in rounds of a few milliseconds. Watchers at the same position in the
- * history are served together, as a cohort.
+ * history are served together, as a `WatcherGroup`.
  *
- * Most watchers are *synced*: they form the cohort that follows the store. Watchers that started at an earlier revision
- * or read slowly are *lagging*: their cohorts read the history until they have caught up. A watcher that cannot accept
- * more is *stalled*, and is in no cohort until it is ready again. So no watcher delays another, and the server buffers
+ * Most watchers are *synced*: they form the group that follows the store. Watchers that started at an earlier revision
+ * or read slowly are *lagging*: their groups read the history until they have caught up. A watcher that cannot accept
+ * more is *stalled*, and is in no group until it is ready again. So no watcher delays another, and the server buffers
  * no events.
  */
 
 import type { Clock } from "@quorate/service";
 
 import { type EtcdStore } from "../../state/store.ts";
-import { Cohort, type Watcher } from "./watch-cohort.ts";
+import { type Watcher, WatcherGroup } from "./watcher-group.ts";
 
 /**
  * Events are delivered in rounds, between which the event loop runs. A round ends after `ROUND_MS` or after
@@ -25,10 +25,7 @@ const ROUND_WORK = 8192;
  * from starving. But it never takes more than this many times `ROUND_MS`.
  */
 const MOST_ROUNDS = 8;
-/**
- * A watcher that is behind joins an existing group of watchers (a cohort) if the group is at most this many revisions
- * further back.
- */
+/** A watcher that is behind joins an existing group if that group is at most this many revisions further back. */
 const NEAR_REVISIONS = 16_384;
 
 export class WatchHub {
@@ -37,9 +34,9 @@ export class WatchHub {
   private readonly store: EtcdStore;
   private readonly onSettled: () => void;
   private readonly clock: Clock;
-  private synced: Cohort;
+  private synced: WatcherGroup;
   /** The groups of watchers that are still reading older history, in round-robin order. */
-  private readonly lagging = new Set<Cohort>();
+  private readonly lagging = new Set<WatcherGroup>();
   private readonly stalled = new Set<Watcher>();
   private cancelRound: (() => void) | undefined;
   /** Whether delivery to the up-to-date watchers ran out of time, and is scheduled to continue. */
@@ -51,7 +48,7 @@ export class WatchHub {
     this.clock = clock;
     this.store = store;
     this.onSettled = onSettled;
-    this.synced = this.cohortAt(store.revision + 1);
+    this.synced = this.groupAt(store.revision + 1);
   }
 
   /** Number of all watchers. */
@@ -62,7 +59,7 @@ export class WatchHub {
   /** Number of watchers that are behind, or paused because their client does not read. */
   get slow(): number {
     let slow = this.stalled.size;
-    for (const cohort of this.lagging) slow += cohort.size;
+    for (const group of this.lagging) slow += group.size;
     return slow;
   }
 
@@ -75,14 +72,14 @@ export class WatchHub {
     const { next } = watcher;
     const { compactRevision } = this.store;
     if (next < compactRevision) return watcher.lost(compactRevision);
-    const cohort = next >= this.synced.limit ? this.synced : this.laggingAt(next);
-    cohort.add(watcher);
-    if (cohort.isBehind) this.scheduleRound();
+    const group = next >= this.synced.limit ? this.synced : this.laggingAt(next);
+    group.add(watcher);
+    if (group.isBehind) this.scheduleRound();
   }
 
   remove(watcher: Watcher): void {
     if (this.synced.remove(watcher) || this.stalled.delete(watcher)) return;
-    for (const cohort of this.lagging) if (cohort.remove(watcher)) return;
+    for (const group of this.lagging) if (group.remove(watcher)) return;
   }
 
   /** Whether a watcher has received all events up to the current revision. */
@@ -110,22 +107,22 @@ export class WatchHub {
   close(): void {
     this.isClosed = true;
     this.cancelRound?.();
-    for (const cohort of [this.synced, ...this.lagging]) cohort.dissolve();
+    for (const group of [this.synced, ...this.lagging]) group.dissolve();
     this.lagging.clear();
     this.stalled.clear();
   }
 
-  private cohortAt(next: number): Cohort {
-    return new Cohort(this.store, next, (watcher) => this.stalled.add(watcher));
+  private groupAt(next: number): WatcherGroup {
+    return new WatcherGroup(this.store, next, (watcher) => this.stalled.add(watcher));
   }
 
-  private laggingAt(next: number): Cohort {
-    for (const cohort of this.lagging) {
-      if (cohort.limit <= next && next - cohort.next <= NEAR_REVISIONS) return cohort;
+  private laggingAt(next: number): WatcherGroup {
+    for (const group of this.lagging) {
+      if (group.limit <= next && next - group.next <= NEAR_REVISIONS) return group;
     }
-    const cohort = this.cohortAt(next);
-    this.lagging.add(cohort);
-    return cohort;
+    const group = this.groupAt(next);
+    this.lagging.add(group);
+    return group;
   }
 
   private scheduleRound(): void {
@@ -144,7 +141,7 @@ export class WatchHub {
     this.isOverdue = false;
     if (this.synced.isLost) {
       const lost = this.synced;
-      this.synced = this.cohortAt(this.store.revision + 1);
+      this.synced = this.groupAt(this.store.revision + 1);
       for (const watcher of lost.dissolve()) this.add(watcher);
     }
     const { synced } = this;
@@ -156,14 +153,14 @@ export class WatchHub {
 
   private feedLagging(rounds: number): void {
     this.repeat(rounds, () => {
-      const [cohort] = this.lagging;
-      if (cohort === undefined) return Infinity;
-      const work = cohort.isLost ? 1 : cohort.step();
-      // Move the cohort to the end of the queue, so that every cohort gets its turn.
-      this.lagging.delete(cohort);
-      const hasArrived = cohort.next >= this.synced.limit;
-      if (!hasArrived && !cohort.isLost) this.lagging.add(cohort);
-      else for (const watcher of cohort.dissolve()) this.add(watcher);
+      const [group] = this.lagging;
+      if (group === undefined) return Infinity;
+      const work = group.isLost ? 1 : group.step();
+      // Move the group to the end of the queue, so that every group gets its turn.
+      this.lagging.delete(group);
+      const hasArrived = group.next >= this.synced.limit;
+      if (!hasArrived && !group.isLost) this.lagging.add(group);
+      else for (const watcher of group.dissolve()) this.add(watcher);
       return work;
     });
     if (this.lagging.size > 0) this.scheduleRound();

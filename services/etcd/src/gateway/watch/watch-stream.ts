@@ -20,7 +20,7 @@ import { CODE_NAMES } from "../metrics/call-counts.ts";
 import { type Headers } from "../headers.ts";
 import { type StreamHandler } from "../leader-gate.ts";
 import type { Responder } from "../responder.ts";
-import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
+import { type Watcher, type WatchTarget } from "./watcher-group.ts";
 import { sendEvents, sendInSteps } from "./watch-events.ts";
 import { type WatchHub } from "./watch-hub.ts";
 

@@ -13,7 +13,7 @@ export interface WatchLimits extends Pick<WatchStreamOptions, "fragmentBytes" | 
   /** Interval of progress notifications to idle watchers. */
   readonly watchProgressMs: number;
   /** Whether history is discarded early when a quota comes near, as it is with the default retention. */
-  readonly historyGivesWay: boolean;
+  readonly compactsEarly: boolean;
 }
 
 export class WatchService implements StreamOwner {
@@ -22,11 +22,11 @@ export class WatchService implements StreamOwner {
   private readonly options: WatchStreamOptions;
   private readonly streams = new Set<WatchStream>();
   /** Streams with an unanswered progress request. */
-  private readonly owing = new Set<WatchStream>();
+  private readonly awaitingProgress = new Set<WatchStream>();
   private readonly stopNotifying: () => void;
   /** The auth revision at which the watchers' permissions were last checked, or 0 while authentication is disabled. */
   private checkedFor = 0;
-  private readonly historyGivesWay: boolean;
+  private readonly compactsEarly: boolean;
   /** The store's compacted revision when the watchers were last notified because of a compaction. */
   private notifiedFor: number;
 
@@ -37,7 +37,7 @@ export class WatchService implements StreamOwner {
   ) {
     const { store } = parts;
     this.store = store;
-    this.historyGivesWay = limits.historyGivesWay;
+    this.compactsEarly = limits.compactsEarly;
     this.notifiedFor = store.compactRevision;
     this.hub = new WatchHub(store, () => this.onSettled(), clock);
     // Watchers may use a quarter of the heap, and a single stream can take four fifths of that.
@@ -69,12 +69,12 @@ export class WatchService implements StreamOwner {
   }
 
   onProgressWanted(stream: WatchStream): void {
-    this.owing.add(stream);
+    this.awaitingProgress.add(stream);
   }
 
   onClosed(stream: WatchStream): void {
     this.streams.delete(stream);
-    this.owing.delete(stream);
+    this.awaitingProgress.delete(stream);
   }
 
   /**
@@ -94,9 +94,9 @@ export class WatchService implements StreamOwner {
   }
 
   private onSettled(): void {
-    for (const stream of this.owing) if (stream.answerProgress()) this.owing.delete(stream);
+    for (const stream of this.awaitingProgress) if (stream.answerProgress()) this.awaitingProgress.delete(stream);
     const { compactRevision } = this.store;
-    if (!this.historyGivesWay || compactRevision === this.notifiedFor || this.hub.isBehind) return;
+    if (!this.compactsEarly || compactRevision === this.notifiedFor || this.hub.isBehind) return;
     // History may now be shorter than the interval between progress notifications. Without another one, the client of a
     // quiet key would resume at a compacted revision after its next reconnection, although it has missed nothing.
     this.notifiedFor = compactRevision;

@@ -16,13 +16,13 @@ import type { Capacity } from "./capacity.ts";
 interface Parts {
   readonly store: EtcdStore;
   readonly calls: Pick<GroupCalls<EtcdResult>, "execute">;
-  readonly capacity: Pick<Capacity, "isCrowded" | "isOverrun">;
+  readonly capacity: Pick<Capacity, "needsEarlyCompaction" | "isOverrun">;
   readonly clock: Pick<Clock, "soon">;
   /** Removes compacted history for a few milliseconds. */
   readonly sweep: () => void;
 }
 
-export class Crowding {
+export class EarlyCompaction {
   private readonly parts: Parts;
   private cancelStep: (() => void) | undefined;
   private isCompacting = false;
@@ -34,8 +34,8 @@ export class Crowding {
   }
 
   /** Checks the sizes. Call it after each applied batch and after each sweep. It only reads counters. */
-  look(): void {
-    if (this.cancelStep !== undefined || !this.parts.capacity.isCrowded) return;
+  check(): void {
+    if (this.cancelStep !== undefined || !this.parts.capacity.needsEarlyCompaction) return;
     this.cancelStep = this.parts.clock.soon(() => {
       this.cancelStep = undefined;
       this.step();
@@ -51,12 +51,12 @@ export class Crowding {
     // The background sweep takes a tenth of the time. If the writes are faster than that, sweep in every turn, which
     // also slows them down.
     if (capacity.isOverrun) sweep();
-    if (!store.isSwept || !capacity.isCrowded || this.isCompacting) return;
+    if (!store.isSwept || !capacity.needsEarlyCompaction || this.isCompacting) return;
     if (this.sweptAt === store.compactRevision) return this.compact();
     // An ordinary sweep leaves compacted changes in segments that are mostly live. Free those before giving up history.
     this.sweptAt = store.compactRevision;
     store.sweepThoroughly();
-    this.look();
+    this.check();
   }
 
   private compact(): void {
@@ -64,7 +64,7 @@ export class Crowding {
     const { revision, compactRevision } = store;
     if (revision === compactRevision) return;
     this.isCompacting = true;
-    // The outcome does not matter, because the next look repeats a compaction that is still needed.
+    // The outcome does not matter, because the next check repeats a compaction that is still needed.
     calls.execute(autoCompactCommand(Math.ceil((compactRevision + revision) / 2)), () => (this.isCompacting = false));
   }
 }

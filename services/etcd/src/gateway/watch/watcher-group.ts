@@ -1,7 +1,7 @@
 /**
- * A cohort is a group of watchers at the same position in the history. It reads each change once for all of them, and a
- * change costs nothing for watchers of other keys. Watchers with the same target (key range and options) share one list
- * of events.
+ * Watchers at the same position in the history form a group, like etcd's `watcherGroup`. The group reads each change
+ * once for all of them, and a change costs nothing for watchers of other keys. Watchers with the same target (key range
+ * and options) share one list of events.
  */
 
 import type { Work } from "@quorate/consensus";
@@ -23,8 +23,8 @@ export interface WatchTarget extends KeyRange {
 export interface Watcher {
   readonly target: WatchTarget;
   /**
-   * The first revision that this watcher may still need. While the watcher is in a cohort (a group of watchers that are
-   * served together), the cohort tracks the position and this field may lag behind. Only `WatchHub` changes it.
+   * The first revision that this watcher may still need. While the watcher is in a watcher group, the group tracks the
+   * position and this field may lag behind. Only `WatchHub` changes it.
    */
   next: number;
   /**
@@ -44,7 +44,7 @@ export interface Watcher {
 }
 
 /** The watchers that have the same key range and options, and so get the same events. */
-interface Audience extends Interval {
+interface TargetWatchers extends Interval {
   readonly target: WatchTarget;
   readonly watchers: Set<Watcher>;
 }
@@ -67,11 +67,11 @@ const DELIVERY_WORK = 8;
 /** A string that sorts after every key, since the characters of keys are bytes. */
 const LAST = "\u0100";
 
-export class Cohort {
-  /** The cohort's position: the first revision whose events have not been delivered yet. */
+export class WatcherGroup {
+  /** The group's position: the first revision whose events have not been delivered yet. */
   next: number;
   /**
-   * The first revision after the batch of events that is being delivered. A new watcher can join this cohort only if it
+   * The first revision after the batch of events that is being delivered. A new watcher can join this group only if it
    * needs no revision before this one.
    */
   limit: number;
@@ -82,9 +82,9 @@ export class Cohort {
    * meanwhile.
    */
   private pin: Pin;
-  private readonly members = new Map<Watcher, Audience>();
-  private readonly audiences = new Map<string, Audience>();
-  private readonly tree = new RangeTree<Audience>();
+  private readonly members = new Map<Watcher, TargetWatchers>();
+  private readonly byTarget = new Map<string, TargetWatchers>();
+  private readonly tree = new RangeTree<TargetWatchers>();
   private batch: Work<void> | undefined;
   /** Units of work done in the current step. */
   private work = 0;
@@ -93,7 +93,7 @@ export class Cohort {
 
   /**
    * @param next - The first revision to deliver, which must not be compacted.
-   * @param onStalled - Receives a watcher that has left the cohort because it could not accept its events.
+   * @param onStalled - Receives a watcher that has left the group because it could not accept its events.
    */
   constructor(store: EtcdStore, next: number, onStalled: (watcher: Watcher) => void) {
     this.store = store;
@@ -131,25 +131,25 @@ export class Cohort {
     const { target } = watcher;
     const { key, rangeEnd, prevKv, hidePuts, hideDeletes } = target;
     const id = `${+prevKv}${+hidePuts}${+hideDeletes}${key.length} ${key}${rangeEnd}`;
-    let audience = this.audiences.get(id);
-    if (audience === undefined) {
-      audience = { id, key, end: limitOf(target) ?? LAST, target, watchers: new Set() };
-      this.audiences.set(id, audience);
-      this.tree.add(audience);
+    let entry = this.byTarget.get(id);
+    if (entry === undefined) {
+      entry = { id, key, end: limitOf(target) ?? LAST, target, watchers: new Set() };
+      this.byTarget.set(id, entry);
+      this.tree.add(entry);
     }
-    audience.watchers.add(watcher);
-    this.members.set(watcher, audience);
+    entry.watchers.add(watcher);
+    this.members.set(watcher, entry);
   }
 
-  /** Removes a watcher, and returns whether it was in this cohort. */
+  /** Removes a watcher, and returns whether it was in this group. */
   remove(watcher: Watcher): boolean {
-    const audience = this.members.get(watcher);
-    if (audience === undefined) return false;
+    const entry = this.members.get(watcher);
+    if (entry === undefined) return false;
     this.members.delete(watcher);
-    audience.watchers.delete(watcher);
-    if (audience.watchers.size === 0) {
-      this.audiences.delete(audience.id);
-      this.tree.remove(audience);
+    entry.watchers.delete(watcher);
+    if (entry.watchers.size === 0) {
+      this.byTarget.delete(entry.id);
+      this.tree.remove(entry);
     }
     return true;
   }
@@ -172,16 +172,16 @@ export class Cohort {
     if (batch?.next().done === false) this.batch = batch;
     else {
       this.limit = this.next;
-      if (this.pin.isInTheWay && this.next > store.compactRevision) this.renewPin();
+      if (this.pin.blocksSweep && this.next > store.compactRevision) this.renewPin();
     }
     return this.work;
   }
 
-  /** Ends the cohort and returns its watchers, each with its `next` brought up to the cohort's position. */
+  /** Ends the group and returns its watchers, each with its `next` brought up to the group's position. */
   dissolve(): readonly Watcher[] {
     const watchers = [...this.members.keys()];
     for (const watcher of watchers) watcher.next = Math.max(watcher.next, this.next);
-    for (const { watchers: each } of this.audiences.values()) each.clear();
+    for (const { watchers: each } of this.byTarget.values()) each.clear();
     this.members.clear();
     this.pin.release();
     return watchers;
@@ -214,16 +214,16 @@ export class Cohort {
    * Reads the next batch of changes, and collects the events for each target. Sets {@link limit} to the end of the
    * batch.
    */
-  private *collect(): Work<ReadonlyMap<Audience, Events>> {
-    const lists = new Map<Audience, Events>();
+  private *collect(): Work<ReadonlyMap<TargetWatchers, Events>> {
+    const lists = new Map<TargetWatchers, Events>();
     this.limit = this.store.revision + 1;
     let [revision, changes, isFull] = [this.next, 0, false];
     let place: LogPosition;
-    const add = (audience: Audience): void => {
-      const { prevKv, hidePuts, hideDeletes } = audience.target;
+    const add = (entry: TargetWatchers): void => {
+      const { prevKv, hidePuts, hideDeletes } = entry.target;
       if (isPut(place) ? hidePuts : hideDeletes) return;
-      let events = lists.get(audience);
-      if (events === undefined) lists.set(audience, (events = new Events(this.pin, prevKv)));
+      let events = lists.get(entry);
+      if (events === undefined) lists.set(entry, (events = new Events(this.pin, prevKv)));
       events.add(place);
       isFull ||= events.cost >= STEP_COST;
       this.work++;

@@ -21,7 +21,7 @@ export interface Denials {
   readonly members?: OperatorDenial;
 }
 
-export class Operations {
+export class OperatorGate {
   private readonly gate: LeaderGate;
   private readonly calls: Calls;
   private readonly denialOf: OperatorDenial;
