@@ -5,7 +5,7 @@ const SAMPLES = 1024;
 const QUANTILES = [0.5, 0.95, 0.99, 0.999] as const;
 
 /** Number, sum and extremes of all observations. */
-export class Range {
+export class AvgMinMax {
   count = 0;
   sum = 0;
   last = 0;
@@ -41,8 +41,8 @@ export class Range {
   }
 }
 
-/** A {@link Range} that also keeps the latest observations, to compute quantiles. */
-export class Distribution extends Range {
+/** An {@link AvgMinMax} that also keeps the latest observations, to compute quantiles. */
+export class Distribution extends AvgMinMax {
   private readonly samples = new Float64Array(SAMPLES);
 
   override observe(value: number): void {

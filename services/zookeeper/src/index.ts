@@ -1,4 +1,4 @@
-export { adoptTree, type FetchedTree, fetchLaterTree, queryBeginnings } from "./migration/adoption.ts";
+export { adoptTree, type FetchedTree, fetchLaterTree, queryInitialStates } from "./migration/adoption.ts";
 export { type Rehearsal, rehearse } from "./migration/rehearsal.ts";
 export { hexOf, readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";

@@ -8,7 +8,7 @@ import { withZooConfig } from "./compat/translate.ts";
 import type { ZooConfig } from "./compat/zoo-config.ts";
 import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
-import { Routines, type RoutinesOptions } from "./ensemble/routines.ts";
+import { ManualReconfig, type ManualReconfigOptions } from "./ensemble/manual-reconfig.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
 import { type ServerSettings, serverSettings, TREE_MEMORY_BYTES } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
@@ -18,7 +18,7 @@ import { MAX_COMMAND_BYTES, type ZooKeeperSettings } from "./settings.ts";
 import { ZooKeeperStore } from "./state/store.ts";
 
 /** What `quorate zookeeper` adds to the settings. */
-export interface FromZooConfig extends Pick<RoutinesOptions, "lines" | "onFatal"> {
+export interface FromZooConfig extends Pick<ManualReconfigOptions, "lines" | "onFatal"> {
   /** The parsed `zoo.cfg`, which supplies the ports, servers and key stores. */
   readonly zooConfig: ZooConfig;
   /** TLS settings for the client ports. Their certificates may be renewed while the server runs. */
@@ -48,9 +48,8 @@ export function prepare(
     groupLines,
     onChange: (configuration) => ports?.follow(configuration),
   });
-  const routines = fromFile?.lines.size
-    ? new Routines(host, group, store, { ...fromFile, groupLines, allowsReconfig, login: zooConfig?.quorumTls?.login })
-    : undefined;
+  const options = { groupLines, allowsReconfig, login: zooConfig?.quorumTls?.login };
+  const manual = fromFile?.lines.size ? new ManualReconfig(host, group, store, { ...fromFile, ...options }) : undefined;
   const own = settingsOn(host, settings, ensemble);
   const server = new ZooKeeperServer(group, store, zooConfig ? withZooConfig(own, zooConfig) : own);
   const ports: ConfiguredPorts | undefined =
@@ -61,12 +60,12 @@ export function prepare(
     listen: async () => {
       const bound = await (ports?.listen() ?? listen(host, server));
       ensemble.start();
-      routines?.start();
+      manual?.start();
       return bound;
     },
     close: async (graceMs) => {
       leaveHeap();
-      routines?.close();
+      manual?.close();
       ensemble.close();
       await ports?.close();
       await server.close(graceMs);
@@ -81,7 +80,7 @@ export function prepare(
     },
     // A `zoo.cfg` decides whether there is an AdminServer, and where.
     routes: zooConfig
-      ? new Map(routines && [...routines.routes, [OFFER, offerRoute(zooConfig, store)]])
+      ? new Map(manual && [...manual.routes, [OFFER, offerRoute(zooConfig, store)]])
       : adminRoutes(server, "/commands", host.denialOf),
   };
 }

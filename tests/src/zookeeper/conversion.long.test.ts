@@ -16,7 +16,7 @@ import {
   convert,
   fetchLaterTree,
   placeOf,
-  queryBeginnings,
+  queryInitialStates,
   readZooConfig,
 } from "../../../services/zookeeper/dist/index.js";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
@@ -108,7 +108,7 @@ test("a server that may have voted keeps its tree, although another one has late
   const place = placeOf(config, "quorate");
   await convert(config, place, assert.fail);
   await until("server 3 reports its state", async () =>
-    (await queryBeginnings(config, place)).some(({ id, state }) => id === 3 && state),
+    (await queryInitialStates(config, place)).some(({ id, state }) => id === 3 && state),
   );
   assert.equal(await fetchLaterTree(config, place, t.signal), undefined);
   for (const id of [1, 2]) ensemble.launch(id);

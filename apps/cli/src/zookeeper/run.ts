@@ -32,7 +32,7 @@ import {
   nodeDirectory,
   parseState,
   placeOf,
-  queryBeginnings,
+  queryInitialStates,
   type ServerPlacement,
   stateIn,
   unconvertedFiles,
@@ -141,7 +141,7 @@ export class ZooKeeperProcess {
     const { name, dataDir, founders } = place;
     if (unconvertedFiles(config).length === 0) return place;
     const own = stateIn(dataDir);
-    const led = (await queryBeginnings(config, place)).find(({ hasLeader }) => hasLeader);
+    const led = (await queryInitialStates(config, place)).find(({ hasLeader }) => hasLeader);
     if (led !== undefined && led.state === undefined) throw beganWithout(config);
     const isLate = led !== undefined && !isDeepStrictEqual(led.state, own);
     if (isLate && own !== undefined) await this.setAside(dataDir, "the others have begun with another state");
@@ -215,7 +215,7 @@ export class ZooKeeperProcess {
     const hasEnded = (): boolean => signal.aborted;
     const own = stateIn(place.dataDir);
     for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
-      const led = (await queryBeginnings(this.config, place)).find(({ hasLeader }) => hasLeader);
+      const led = (await queryInitialStates(this.config, place)).find(({ hasLeader }) => hasLeader);
       if (led !== undefined && !isDeepStrictEqual(led.state, own) && !hasEnded()) {
         const reason = `server ${led.id} has a leader, and another state`;
         return onFatal(new ServerError({ code: "passing", reason }));

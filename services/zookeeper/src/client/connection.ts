@@ -104,7 +104,7 @@ export class ClientConnection {
     const giveUp = (): void => connection.close();
     options.signal?.addEventListener("abort", giveUp);
     try {
-      const { body } = await connection.greet();
+      const { body } = await connection.handshake();
       body.int();
       const sessionMs = body.int();
       const id = [body.int(), body.int()] as const;
@@ -170,7 +170,7 @@ export class ClientConnection {
     this.framed.destroy();
   }
 
-  private greet(): Promise<Reply> {
+  private handshake(): Promise<Reply> {
     const { session, sessionMs, lastZxid } = this.options;
     const { id: [high, low] = [0, 0], password = NO_PASSWORD } = session ?? {};
     return this.post(HANDSHAKE_XID, false, (out) => {

@@ -19,10 +19,16 @@ export interface ServerPlacement {
   /** The node's directory. */
   readonly dataDir: string;
   readonly clusterToken: string;
-  /** The servers with which an empty directory would found an ensemble. They are sorted. Without this one, it can only join. */
+  /**
+   * The servers with which an empty directory would found an ensemble. They are sorted. A server that is not among them
+   * can only join.
+   */
   readonly founders: readonly string[];
   readonly members: readonly Member[];
-  /** The `group.N` and `weight.N` lines. Servers that differ in them found nothing, because their quorums might not intersect. */
+  /**
+   * The `group.N` and `weight.N` lines.
+   * Servers with different lines cannot found an ensemble together, because their quorums might not intersect.
+   */
   readonly foundingSettings: string;
 }
 

@@ -7,9 +7,9 @@ import { readProperties } from "./properties.ts";
 const UNPREFIXED =
   /^(jute\.maxbuffer$|readonlymode\.|znode\.container\.|java\.|(learner|leader)\.(closeSocketAsync|asyncSending))/;
 /** Matches the keys that ZooKeeper reads only from its files, never from JVM options. */
-const OF_FILES =
+const FILE_ONLY_KEYS =
   /^(data(Log)?Dir$|(secureC|c)lientPort|tickTime$|maxClientCnxns$|m(in|ax)SessionTimeout$|localSessions|standaloneEnabled$|reconfigEnabled$|dynamicConfigFile$|server\.|group|weight|sslQuorum|quorum\.auth\.|quorumListenOnAllIPs$|metricsProvider\.)/;
-const OF_DYNAMIC_FILE = /^(server\.|group|weight)/;
+const DYNAMIC_FILE_KEYS = /^(server\.|group|weight)/;
 
 /**
  * The entries of a ZooKeeper configuration. The class records which keys have been read, so that unused keys can be
@@ -94,10 +94,10 @@ export function readSettings(file: string, options: readonly string[]): Settings
   const dynamicFile = entries.get("dynamicConfigFile");
   entries.delete("dynamicConfigFile");
   if (dynamicFile === undefined) return new Settings(file, entries);
-  const replaced = [...entries.keys()].filter((key) => OF_DYNAMIC_FILE.test(key));
+  const replaced = [...entries.keys()].filter((key) => DYNAMIC_FILE_KEYS.test(key));
   for (const key of replaced) entries.delete(key);
   for (const [key, value] of readProperties(dynamicFile)) {
-    if (OF_DYNAMIC_FILE.test(key)) entries.set(key, value);
+    if (DYNAMIC_FILE_KEYS.test(key)) entries.set(key, value);
     else throw new ZooConfigError(`${dynamicFile}: move ${key} to ${file}`);
   }
   const settings = new Settings(file, entries);
@@ -108,6 +108,6 @@ export function readSettings(file: string, options: readonly string[]): Settings
 function entryOf(option: string): readonly [key: string, value: string] {
   const [name = "", ...rest] = option.split("=");
   const [, prefix, key = ""] = /^-D(zookeeper\.)?(.*)/.exec(name) ?? [];
-  const isProperty = prefix === undefined ? UNPREFIXED.test(key) : !OF_FILES.test(key);
+  const isProperty = prefix === undefined ? UNPREFIXED.test(key) : !FILE_ONLY_KEYS.test(key);
   return [isProperty ? key : name, rest.join("=")];
 }

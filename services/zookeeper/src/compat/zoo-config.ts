@@ -71,7 +71,7 @@ export interface ZooConfig extends PortSettings {
   readonly notes: readonly string[];
 }
 
-interface Copy {
+interface CopiedDirectories {
   readonly dataDir: string;
   readonly dataLogDir: string | undefined;
 }
@@ -83,7 +83,7 @@ interface Copy {
  * @param copy - Directories with a copy of the server's files, which take the place of those in `zoo.cfg`.
  * @throws ZooConfigError
  */
-export function readZooConfig(file: string, options: readonly string[] = [], copy?: Copy): ZooConfig {
+export function readZooConfig(file: string, options: readonly string[] = [], copy?: CopiedDirectories): ZooConfig {
   const settings = readSettings(file, options);
   rejectUnsupported(settings, "always");
   const directories = readDirectories(file, settings, copy);
@@ -127,7 +127,7 @@ export function readZooConfig(file: string, options: readonly string[] = [], cop
 function readDirectories(
   file: string,
   settings: Settings,
-  copy: Copy | undefined,
+  copy: CopiedDirectories | undefined,
 ): Pick<ZooConfig, "dataDir" | "dataLogDir"> {
   const [named, namedForLogs] = [settings.text("dataDir"), settings.text("dataLogDir")];
   if (named === "") throw new ZooConfigError(`${file}: dataDir is missing`);

@@ -14,7 +14,7 @@ import type { ConfiguredServer } from "./configured-servers.ts";
 
 const ANSWER_MS = 1000;
 
-interface Extras {
+interface CallOptions {
   /** How long the other server may be silent. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
@@ -39,7 +39,7 @@ export function requestAt(
   method: "GET" | "POST",
   path: string,
   tls: RequestOptions | undefined,
-  { timeoutMs: timeout = ANSWER_MS, signal, headersFor }: Extras = {},
+  { timeoutMs: timeout = ANSWER_MS, signal, headersFor }: CallOptions = {},
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     // Send `localhost` as the `Host` header. A server that is configured with `0.0.0.0` does not know its real name,

@@ -10,7 +10,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { SUPER } from "../state/acl.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
-import { contentOf, Op } from "../state/requests.ts";
+import { classifyWrite, Op } from "../state/requests.ts";
 
 /**
  * Returns the record with its ACL ids corrected, or the same array if all are correct.
@@ -20,7 +20,7 @@ export function withCorrectIds(op: number, record: Uint8Array): Uint8Array {
   if (op === Op.setData || op === Op.delete) return record;
   let out: JuteWriter | undefined;
   let copied = 0;
-  contentOf(op, new JuteReader(record), (entry) => {
+  classifyWrite(op, new JuteReader(record), (entry) => {
     entry.int();
     const scheme = entry.text();
     const start = entry.offset;

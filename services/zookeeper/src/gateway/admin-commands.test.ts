@@ -91,11 +91,11 @@ test("replicas have the same hashes at the same zxids, and their last snapshot",
     store.digests.all.map(({ zxid }) => zxid % 2 ** 32),
     [128, 256],
   );
-  assert.equal(store.lastImage, undefined);
+  assert.equal(store.lastSnapshot, undefined);
   const { zxid } = store;
   store.snapshot().close();
   client.do(create("/later"));
-  assert.equal(store.lastImage!.zxid, zxid);
+  assert.equal(store.lastSnapshot!.zxid, zxid);
 });
 
 test("the mask selects the lines of the trace", async (t) => {

@@ -7,7 +7,7 @@ import { type Address, formatAddress } from "@quorate/net";
 
 import { type ConfiguredServer, serversIn } from "../ensemble/configured-servers.ts";
 import { serverId } from "../ensemble/member-names.ts";
-import type { Range } from "../distribution.ts";
+import type { AvgMinMax } from "../distribution.ts";
 import type { SessionId } from "../state/session-id.ts";
 import { EPOCH } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
@@ -77,11 +77,11 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [["is_read_only", "isro"], (view) => ({ read_only: view.role.mode === "read-only" })],
   [
     ["last_snapshot", "lsnp"],
-    ({ store: { lastImage } }) => {
-      if (lastImage === undefined) return { zxid: "-1", timestamp: -1 };
+    ({ store: { lastSnapshot } }) => {
+      if (lastSnapshot === undefined) return { zxid: "-1", timestamp: -1 };
       // The reply's timestamp is in seconds.
-      const timestamp = Math.floor(lastImage.timeMs / 1000);
-      return { zxid: lastImage.zxid.toString(16), timestamp };
+      const timestamp = Math.floor(lastSnapshot.timeMs / 1000);
+      return { zxid: lastSnapshot.zxid.toString(16), timestamp };
     },
   ],
   [["leader", "lead"], leader],
@@ -297,7 +297,7 @@ function serverStats(view: ServerView): Readonly<Record<string, unknown>> {
   };
 }
 
-function bufferSizes({ last, min, max }: Range): Readonly<Record<string, number>> {
+function bufferSizes({ last, min, max }: AvgMinMax): Readonly<Record<string, number>> {
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 

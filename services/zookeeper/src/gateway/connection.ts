@@ -15,7 +15,7 @@ import type { Identity } from "../state/acl.ts";
 import { encodeOrigin, encodeServerCommand, LOCAL_SESSION, requestCommand } from "../state/commands.ts";
 import type { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import { contentOf, createsTtlNode, Op } from "../state/requests.ts";
+import { classifyWrite, createsTtlNode, Op } from "../state/requests.ts";
 import type { StoreResult } from "../state/results.ts";
 import { type SessionId, writeSessionId } from "../state/session-id.ts";
 import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
@@ -30,7 +30,7 @@ import { ConnectionTraffic, LENGTH_BYTES, type ServerTraffic } from "./traffic.t
 import { writeOutcome, writeParts } from "./replies.ts";
 
 /** The transport that carries replies to the client: a socket in production, or a link in the simulator. */
-export interface Outlet {
+export interface Transport {
   readonly from: string;
   /** Sends packets that already have their length prefixes. The bytes are copied. */
   send(packets: Uint8Array): void;
@@ -95,7 +95,7 @@ export class Connection {
   private origin: Uint8Array = new Uint8Array(0);
   private readonly tree: ReplicatedTree;
   private readonly reads: Reads;
-  private readonly outlet: Outlet;
+  private readonly transport: Transport;
   private readonly settings: ConnectionSettings;
   private readonly identification: Identification;
   /** Traffic counters for all connections to this server together. */
@@ -108,7 +108,7 @@ export class Connection {
   constructor(
     tree: ReplicatedTree,
     total: ServerTraffic,
-    outlet: Outlet,
+    transport: Transport,
     identification: Identification,
     settings: ConnectionSettings,
   ) {
@@ -117,8 +117,8 @@ export class Connection {
     this.order = new RequestOrder(tree, this);
     this.total = total;
     this.traffic = new ConnectionTraffic(total);
-    this.outlet = outlet;
-    this.from = unmapped(outlet.from);
+    this.transport = transport;
+    this.from = unmapped(transport.from);
     this.identification = identification;
     this.settings = settings;
   }
@@ -148,9 +148,9 @@ export class Connection {
     this.total.handshakes++;
     if (handshake.session !== 0) this.total.resumptions++;
     openSession(this.tree, this.settings, handshake, (opened) => {
-      if (opened === undefined || this.isClosed || this.tree.hasFault) this.outlet.close();
+      if (opened === undefined || this.isClosed || this.tree.hasFault) this.transport.close();
       else {
-        this.onConnected(opened, handshake.isModern);
+        this.onConnected(opened, handshake.hasReadOnlyFlag);
         if (handshake.session === 0) this.measure(OPEN, 0, since, "updates");
       }
       for (const request of this.early.splice(0)) {
@@ -161,18 +161,18 @@ export class Connection {
     });
   }
 
-  private onConnected({ session, isReadOnly }: NonNullable<Opened>, isModern: boolean): void {
+  private onConnected({ session, isReadOnly }: NonNullable<Opened>, hasReadOnlyFlag: boolean): void {
     this.isReadOnly = isReadOnly;
     const start = out.beginPacket();
     out.int(0);
     out.int(session?.timeoutMs ?? 0);
     writeSessionId(out, session?.id ?? 0);
     out.binary(session?.password ?? NO_PASSWORD);
-    if (isModern) out.boolean(this.isReadOnly);
+    if (hasReadOnlyFlag) out.boolean(this.isReadOnly);
     out.endPacket(start);
     this.traffic.onSent();
-    this.outlet.send(out.take());
-    if (session === undefined) return this.outlet.close();
+    this.transport.send(out.take());
+    if (session === undefined) return this.transport.close();
     this.session = session.id;
     this.connection = session.connection;
     this.timeoutMs = session.timeoutMs;
@@ -228,7 +228,7 @@ export class Connection {
     }
     if (type === CLOSE && this.isReadOnly) {
       this.reply(xid, this.tree.store.zxid, Code.ok);
-      this.outlet.close();
+      this.transport.close();
       return done();
     }
     if (type === CLOSE && !this.isLocal) {
@@ -260,7 +260,7 @@ export class Connection {
     else this.reply(xid, this.tree.store.zxid, result.parts === undefined ? result.code : Code.ok, result);
     const isRead = result === undefined || type === Read.sync;
     this.measure(type, xid, since, isRead ? "reads" : "updates");
-    if (type === CLOSE) this.outlet.close();
+    if (type === CLOSE) this.transport.close();
   }
 
   onExecuted(command: Uint8Array, result: StoreResult | undefined): void {
@@ -273,9 +273,9 @@ export class Connection {
   answerWord(answer: () => string | undefined): void {
     this.traffic.onReceived(0);
     const text = answer();
-    if (text !== undefined) this.outlet.send(Buffer.from(text));
+    if (text !== undefined) this.transport.send(Buffer.from(text));
     this.traffic.onSent();
-    this.outlet.close();
+    this.transport.close();
   }
 
   notify(type: EventType, path: string, zxid: number): void {
@@ -291,18 +291,18 @@ export class Connection {
     this.traffic.onEvent(events.length - LENGTH_BYTES);
     // If the client reads too slowly, close the connection instead of dropping the event, because the client could not
     // detect the gap. When it reconnects, it requests all changes since its last zxid.
-    if (!this.outlet.offer(events.take())) this.outlet.destroy();
+    if (!this.transport.offer(events.take())) this.transport.destroy();
   }
 
   /** Closes the connection; the session continues. */
   end(): void {
-    this.outlet.close();
+    this.transport.close();
   }
 
   /** Closes the connection without the pending replies. */
   abort(): void {
     this.isClosed = true;
-    this.outlet.close();
+    this.transport.close();
     for (const { done } of this.order.clear()) done();
   }
 
@@ -322,13 +322,13 @@ export class Connection {
    */
   private check(type: number, record: JuteReader): Code {
     const start = record.offset;
-    const content = contentOf(type, record);
-    if (content === "malformed") return Code.marshalling;
+    const kind = classifyWrite(type, record);
+    if (kind === "malformed") return Code.marshalling;
     if (!this.settings.allowsTtlNodes && createsTtlNode(type, record.slice(start, record.end))) {
       return Code.unimplemented;
     }
-    if (content !== "removal" && this.tree.quota.exceeded) return Code.quotaExceeded;
-    const isRefused = this.isLocal && content === "ephemeral" && !this.upgrade();
+    if (kind !== "removal" && this.tree.quota.exceeded) return Code.quotaExceeded;
+    const isRefused = this.isLocal && kind === "ephemeral" && !this.upgrade();
     return isRefused ? Code.ephemeralOnLocalSession : Code.ok;
   }
 
@@ -420,12 +420,12 @@ export class Connection {
     out.endPacket(start);
     this.send();
     // As in ZooKeeper, a request of an unknown type ends the connection.
-    if (code === Code.unimplemented) this.outlet.close();
+    if (code === Code.unimplemented) this.transport.close();
   }
 
   private send(isPing = false): void {
     this.traffic.onReply(out.length - LENGTH_BYTES, isPing);
-    this.outlet.send(out.take());
+    this.transport.send(out.take());
   }
 
   /** Updates the statistics for a reply to a request that arrived at `since`. */
@@ -479,7 +479,7 @@ export class Connection {
   private refuse(): void {
     this.total.authenticationFailures++;
     this.isClosed = true;
-    this.outlet.close();
+    this.transport.close();
   }
 
   /**

@@ -1,11 +1,11 @@
 /** Counts the elections of a server, and measures their durations and the time that it has been leader. */
 
 import type { TreeGroup } from "./replicated-tree.ts";
-import { Range } from "../distribution.ts";
+import { AvgMinMax } from "../distribution.ts";
 
 export class Elections {
   /** Durations of the completed elections: the milliseconds without a leader. */
-  readonly durations: Range = new Range();
+  readonly durations: AvgMinMax = new AvgMinMax();
   /** Number of elections that have begun, including the one at startup. */
   begun = 1;
   private leadingSince: number | undefined;

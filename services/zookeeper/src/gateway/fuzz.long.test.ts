@@ -10,7 +10,7 @@ import { MalformedInput, Random } from "@quorate/kernel";
 
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
-import { contentOf, Op } from "../state/requests.ts";
+import { classifyWrite, Op } from "../state/requests.ts";
 import {
   check,
   create,
@@ -79,7 +79,7 @@ test("an altered request is either malformed or executed with the same result by
     const { op, record } = samples[random.below(SAMPLES)]!;
     const bytes = altered(random, record);
     const type = random.below(8) === 0 ? WRITES[random.below(WRITES.length)]! : op;
-    if (contentOf(type, new JuteReader(bytes)) === "malformed") {
+    if (classifyWrite(type, new JuteReader(bytes)) === "malformed") {
       counts.malformed++;
       continue;
     }

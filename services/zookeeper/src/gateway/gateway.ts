@@ -10,7 +10,7 @@ import { encodeServerCommand } from "../state/commands.ts";
 import type { SessionId } from "../state/session-id.ts";
 import type { Session } from "../state/sessions.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { Connection, type ConnectionSettings, type Outlet } from "./connection.ts";
+import { Connection, type ConnectionSettings, type Transport } from "./connection.ts";
 import { Identification, type IdentitySettings } from "./identification.ts";
 import { Reaper } from "./reaper.ts";
 import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replicated-tree.ts";
@@ -67,10 +67,10 @@ export class Gateway {
    * Creates the state for a new client connection.
    * @param identities - The client's address, and the subject of its certificate.
    */
-  accept(outlet: Outlet, identities: readonly Identity[]): Connection {
+  accept(transport: Transport, identities: readonly Identity[]): Connection {
     const { tree, traffic, settings } = this;
     const identification = new Identification(settings, identities);
-    const connection = new Connection(tree, traffic, outlet, identification, settings);
+    const connection = new Connection(tree, traffic, transport, identification, settings);
     this.connections.add(connection);
     return connection;
   }

@@ -33,7 +33,7 @@ export interface Handshake {
   /**
    * Whether the handshake had the read-only flag. Clients before 3.4 neither send that flag nor expect it in the reply.
    */
-  readonly isModern: boolean;
+  readonly hasReadOnlyFlag: boolean;
   readonly acceptsReadOnly: boolean;
 }
 
@@ -57,9 +57,9 @@ export function readHandshake(packet: Uint8Array): Handshake {
   const timeoutMs = record.int();
   const session = readSessionId(record);
   const password = record.binary() ?? NO_PASSWORD;
-  const isModern = record.left > 0;
-  const acceptsReadOnly = isModern && record.boolean();
-  return { lastZxid, timeoutMs, session, password, isModern, acceptsReadOnly };
+  const hasReadOnlyFlag = record.left > 0;
+  const acceptsReadOnly = hasReadOnlyFlag && record.boolean();
+  return { lastZxid, timeoutMs, session, password, hasReadOnlyFlag, acceptsReadOnly };
 }
 
 /**

@@ -222,8 +222,8 @@ export class ReplicatedTree {
   }
 
   /**
-   * Closes the connections of clients that may be better off elsewhere. As in ZooKeeper, a server keeps its clients for
-   * `syncLimit` ticks without a leader, because they notice a delay much less than a lost connection. Read-only
+   * Closes the connections of clients that another server may serve better. As in ZooKeeper, a server keeps its clients
+   * for `syncLimit` ticks without a leader, because they notice a delay much less than a lost connection. Read-only
    * connections are closed as soon as there is a leader again, so that their clients come back to write.
    */
   checkLeader(): void {

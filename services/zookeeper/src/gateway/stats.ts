@@ -5,7 +5,7 @@
 
 import { readdirSync } from "node:fs";
 
-import type { Distribution, Range } from "../distribution.ts";
+import type { AvgMinMax, Distribution } from "../distribution.ts";
 import { EventType } from "../state/data-tree.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
 
@@ -21,7 +21,7 @@ export type Stat =
   | { readonly type: "summary"; readonly name: string; readonly help: string; readonly read: Read<Summary> };
 
 /** A summary of observations. */
-type Summary = Pick<Range, "count" | "sum" | "average"> & Partial<Pick<Distribution, "min" | "max" | "quantiles">>;
+type Summary = Pick<AvgMinMax, "count" | "sum" | "average"> & Partial<Pick<Distribution, "min" | "max" | "quantiles">>;
 
 const gauge = (name: string, help: string, read: Read<number>): Stat => {
   return { type: "gauge", name, help, read };

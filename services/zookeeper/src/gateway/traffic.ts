@@ -1,6 +1,6 @@
 /** Traffic and latencies of a connection, or of a whole server, since the last reset. */
 
-import { Distribution, Range } from "../distribution.ts";
+import { AvgMinMax, Distribution } from "../distribution.ts";
 
 export const LENGTH_BYTES = 4;
 
@@ -9,7 +9,7 @@ class Traffic {
   received = 0;
   sent = 0;
   /** Milliseconds from a request to its reply. */
-  readonly latency: Range = new Range();
+  readonly latency: AvgMinMax = new AvgMinMax();
 
   reset(): void {
     this.received = 0;
@@ -98,7 +98,7 @@ export class ServerTraffic extends Traffic {
   readonly reads: Distribution = new Distribution();
   readonly updates: Distribution = new Distribution();
   /** Size of each reply and event in bytes, without its length prefix. */
-  readonly replySizes: Range = new Range();
+  readonly replySizes: AvgMinMax = new AvgMinMax();
   replyBytes = 0;
   eventBytes = 0;
   /** Number of `sync` requests that have not been answered yet. */

@@ -6,7 +6,7 @@
 
 import { SharedBudget } from "@quorate/net";
 
-import { Range } from "../distribution.ts";
+import { AvgMinMax } from "../distribution.ts";
 import { isAllowed } from "../state/acl-check.ts";
 import { type Identity, Permission } from "../state/acl.ts";
 import { EventType, type TreeEvent } from "../state/data-tree.ts";
@@ -113,11 +113,11 @@ export class Watches {
   private readonly onExcess: (watcher: Watcher) => void;
 
   /** For each type of event, statistics on how many connections one change has notified. */
-  readonly fired: Readonly<Record<EventType, Range>> = {
-    [EventType.created]: new Range(),
-    [EventType.deleted]: new Range(),
-    [EventType.dataChanged]: new Range(),
-    [EventType.childrenChanged]: new Range(),
+  readonly fired: Readonly<Record<EventType, AvgMinMax>> = {
+    [EventType.created]: new AvgMinMax(),
+    [EventType.deleted]: new AvgMinMax(),
+    [EventType.dataChanged]: new AvgMinMax(),
+    [EventType.childrenChanged]: new AvgMinMax(),
   };
 
   /**

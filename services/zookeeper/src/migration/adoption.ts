@@ -37,8 +37,8 @@ export interface FetchedTree {
   readonly clusterId: string | undefined;
 }
 
-/** What another server's status says about the data with which it has begun. */
-export interface Beginning {
+/** What another server's status says about its initial state. */
+export interface InitialState {
   readonly id: number;
   /** It is undefined if the server has not begun with ZooKeeper's data. */
   readonly state: ConvertedState | undefined;
@@ -54,9 +54,9 @@ interface Status {
   readonly groups: readonly { readonly leader: string | null }[];
 }
 
-/** Asks the other servers what they have begun with. Those that do not answer are left out. */
-export async function queryBeginnings(config: ZooConfig, place: ServerPlacement): Promise<readonly Beginning[]> {
-  const ask = async (server: ConfiguredServer): Promise<readonly Beginning[]> => {
+/** Asks the other servers for their initial states. Those that do not answer are left out. */
+export async function queryInitialStates(config: ZooConfig, place: ServerPlacement): Promise<readonly InitialState[]> {
+  const ask = async (server: ConfiguredServer): Promise<readonly InitialState[]> => {
     // The cast is unchecked, but any other answer throws below, and is treated as no answer.
     const status = (await readJson(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
     const { origin, founders, groups } = status;
@@ -94,7 +94,7 @@ export async function fetchLaterTree(
   signal: AbortSignal,
 ): Promise<FetchedTree | undefined> {
   const { cluster, view = [] } = readAdmissionState(place.dataDir) ?? {};
-  const partners = (await queryBeginnings(config, place)).filter(({ isPartner }) => isPartner);
+  const partners = (await queryInitialStates(config, place)).filter(({ isPartner }) => isPartner);
   const reports = new Map(partners.flatMap(({ id, state }) => (state ? [[`${id}`, state] as const] : [])));
   const state = chooseState({
     own: stateIn(place.dataDir)!,

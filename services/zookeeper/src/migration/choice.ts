@@ -1,5 +1,5 @@
 /**
- * Decides with whose data a converted ensemble begins. Servers that were stopped under load have different last
+ * Chooses which server's data a converted ensemble uses. Servers that were stopped under load have different last
  * transactions, but the founders of a cluster must begin with the same state. The state's id is in their cluster identity, so
  * only servers with equal states found one together. A server that sees a later state than its own therefore fetches it,
  * and starts again with that.
@@ -8,7 +8,7 @@
  * the servers. So the cluster's state is at least as late as the files of a majority, one of which has every committed
  * transaction. A later state includes them all, because states are ordered as in ZooKeeper's own election.
  *
- * **No two trees serve.** A server votes only after it has stored its cluster's identity (admission-A1), and from then on it
+ * **Only one tree is served.** A server votes only after it has stored its cluster's identity (admission-A1), and from then on it
  * keeps its state. Two clusters that serve would need a server in common. The only exception is a cluster so many of whose
  * founders have left without a cluster identity that it can never elect a leader.
  *

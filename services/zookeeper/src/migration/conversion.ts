@@ -30,7 +30,7 @@ import { exportTree, loadCommands } from "./transfer.ts";
 const STATE_ID = /^converted-([\da-f]+)-(\d+)-([\da-f]+)$/;
 
 /** Name of the file that lists ZooKeeper's data files which have already been converted. */
-const REPLACED = "quorate.replaced";
+const CONVERTED_LIST = "quorate.replaced";
 /** Name of the file in a founder's data directory that says which files it has converted. */
 const SOURCES = "converted";
 
@@ -45,7 +45,7 @@ export interface Converted {
  * empty tree.
  */
 export function unconvertedFiles(config: ZooConfig): readonly string[] {
-  const list = readSmallFile(path.join(config.dataLogDir, REPLACED), parseList);
+  const list = readSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), parseList);
   const replaced = list === undefined || list === "damaged" ? [] : list;
   return originalFiles(config).filter((name) => !replaced.includes(name));
 }
@@ -53,12 +53,12 @@ export function unconvertedFiles(config: ZooConfig): readonly string[] {
 /** Records ZooKeeper's files as converted. They stay on disk, but are not converted again. */
 export function markConverted(config: ZooConfig): void {
   const files = originalFiles(config);
-  if (files.length > 0) writeSmallFile(path.join(config.dataLogDir, REPLACED), { files });
+  if (files.length > 0) writeSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), { files });
 }
 
 /** Restores a damaged copy of the list of converted files, and returns the paths of those that it has restored. */
 export function mendConverted(config: ZooConfig): readonly string[] {
-  return mendSmallFile(path.join(config.dataLogDir, REPLACED), parseList);
+  return mendSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), parseList);
 }
 
 function parseList({ files }: Readonly<Record<string, unknown>>): readonly unknown[] | undefined {
@@ -68,7 +68,7 @@ function parseList({ files }: Readonly<Record<string, unknown>>): readonly unkno
 /**
  * Converts ZooKeeper's files into the data directory of a founding server, unless that has been done. Resolves to the
  * state in that directory.
- * @param warn - Is told of snapshots that were passed over.
+ * @param warn - Receives a warning for each snapshot that was skipped.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
 export async function convert(
@@ -96,7 +96,7 @@ export async function readConverted(
     throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
   });
   for (const reason of content.skipped) warn(`${reason}; the conversion uses earlier files instead`);
-  for (const place of content.doubts) {
+  for (const place of content.uncheckedGaps) {
     warn(
       `without digests, a deleted log with transactions ${place} would go unnoticed: compare the servers' numbers of nodes`,
     );
@@ -130,7 +130,7 @@ export function loadTree(tree: ImportedTree, { zxid, epoch }: Omit<ConvertedStat
 
 /**
  * Writes a founder's data directory.
- * @param former - What becomes of a directory that exists. One that is kept gets another name.
+ * @param former - Whether an existing directory is deleted, or kept under another name.
  * @throws StorageError
  */
 export async function writeConverted(
@@ -199,7 +199,7 @@ export async function convertBack(config: ZooConfig, directory: string): Promise
     fs.mkdirSync(each);
   }
   move(fresh, path.join(folder, name));
-  fs.rmSync(path.join(config.dataLogDir, REPLACED), { force: true });
+  fs.rmSync(path.join(config.dataLogDir, CONVERTED_LIST), { force: true });
   setAside(directory);
   return path.join(folder, name);
 }

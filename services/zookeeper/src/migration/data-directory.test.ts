@@ -159,11 +159,11 @@ test("the digest reveals a missing log file just before a new epoch", async (t) 
     return { ...files, "version-2/log.100000001": Buffer.from(opening).toString("latin1") };
   };
   const whole = withNextEpoch(2, 0, digest | 0);
-  assert.deepEqual((await read(t, whole)).doubts, []);
+  assert.deepEqual((await read(t, whole)).uncheckedGaps, []);
   const lacking = without(whole, ...filesOfKind(files, "log").slice(1));
   await assert.rejects(read(t, lacking), /transactions between 0x\w+ and 0x100000001 are missing/);
-  assert.equal((await read(t, lacking, true)).doubts.length, 1);
-  assert.equal((await read(t, withNextEpoch())).doubts.length, 1);
+  assert.equal((await read(t, lacking, true)).uncheckedGaps.length, 1);
+  assert.equal((await read(t, withNextEpoch())).uncheckedGaps.length, 1);
 });
 
 test("a damaged log is refused with its name", async (t) => {

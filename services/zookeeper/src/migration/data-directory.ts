@@ -37,13 +37,13 @@ export interface DirectoryContent {
   readonly tree: ImportedTree;
   /** The files from which the tree was built. */
   readonly files: readonly string[];
-  /** Why each newer snapshot was passed over. */
+  /** Why each newer snapshot was skipped. */
   readonly skipped: readonly string[];
   /**
    * Ranges of zxids, such as "between 0x0 and 0x200000001", in which a deleted log file would go unnoticed. The list is empty
    * if the tree was checked against ZooKeeper's digest.
    */
-  readonly doubts: readonly string[];
+  readonly uncheckedGaps: readonly string[];
 }
 
 /**
@@ -78,7 +78,7 @@ export async function readDataDirectory(
     // A log is named after its first transaction, so the last one that begins before the snapshot may go beyond it.
     const first = logs.findLastIndex(({ zxid }) => zxid <= after);
     const needed = logs.slice(Math.max(0, first));
-    const { last, digest, seams } = await replay(tree, after, needed, skipped);
+    const { last, digest, epochGaps } = await replay(tree, after, needed, skipped);
     // A snapshot has only some of the changes that were made while it was written, so the logs must have them all. Without
     // any log it is taken as it is, because it is then all that the operator has.
     if (tree.zxid > last && logs.length > 0) {
@@ -91,13 +91,13 @@ export async function readDataDirectory(
     tree.zxid = Math.max(tree.zxid, last);
     tree.check();
     const isChecked = digest !== undefined && options?.ignoresDigests !== true;
-    if (isChecked && seams.length > 0 && !hasDigest(tree, digest)) {
+    if (isChecked && epochGaps.length > 0 && !hasDigest(tree, digest)) {
       throw new MalformedInput(
-        `transactions ${seams.join(" or ")} are missing, because the tree does not have the digest in the log; if you know that no log was deleted, set digest.enabled=false`,
+        `transactions ${epochGaps.join(" or ")} are missing, because the tree does not have the digest in the log; if you know that no log was deleted, set digest.enabled=false`,
       );
     }
     const files = [snapshot ?? [], needed].flat().map(({ file }) => file);
-    return { tree, files, skipped: skipped.map(({ reason }) => reason), doubts: isChecked ? [] : seams };
+    return { tree, files, skipped: skipped.map(({ reason }) => reason), uncheckedGaps: isChecked ? [] : epochGaps };
   }
   throw new MalformedInput(skipped[0]!.reason);
 }
@@ -115,7 +115,7 @@ interface Replayed {
   readonly last: number;
   readonly digest: number | undefined;
   /** The ranges of zxids that were skipped because a log file begins with a new epoch, as text for messages. */
-  readonly seams: readonly string[];
+  readonly epochGaps: readonly string[];
 }
 
 /**
@@ -133,7 +133,7 @@ async function replay(
 ): Promise<Replayed> {
   let last = after;
   let digest: number | undefined;
-  const seams: string[] = [];
+  const epochGaps: string[] = [];
   let ahead = skipped.filter(({ zxid }) => zxid > after);
   for (const { file } of logs) {
     await withContent(file, async (content) => {
@@ -146,7 +146,7 @@ async function replay(
           const place = `between ${hexOf(last)} and ${hexOf(zxid)}`;
           const causes = ahead.map(({ reason }) => `, and ${reason}`).join("");
           if (zxid % EPOCH !== 1) throw new MalformedInput(`the transactions ${place} are missing${causes}`);
-          seams.push(place);
+          epochGaps.push(place);
           digest = undefined;
         }
         digest = applyTransaction(transaction, tree, digest);
@@ -155,7 +155,7 @@ async function replay(
       }
     });
   }
-  if (ahead.length === 0) return { last, digest, seams };
+  if (ahead.length === 0) return { last, digest, epochGaps };
   throw new MalformedInput(
     `${ahead[0]!.reason}, and the logs cannot replace it; move it away if the server was stopped while it wrote this file`,
   );

@@ -29,7 +29,7 @@ export interface Rehearsal {
 /**
  * Converts a server's files, and deletes the result again.
  * @param quotaBytes - The size of the tree above which the server would reject writes.
- * @param warn - Is told of what the conversion passes over.
+ * @param warn - Receives the conversion's warnings, such as one about a skipped snapshot.
  * @throws ZooConfigError if the files are damaged, or the tree is too large; StorageError
  */
 export async function rehearse(

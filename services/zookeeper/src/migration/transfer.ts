@@ -12,7 +12,7 @@ import { Code } from "../state/errors.ts";
 import { ROOT } from "../state/paths.ts";
 import { recordCodec } from "../state/records.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { TreeCut } from "../state/tree-cut.ts";
+import { TreeSnapshot } from "../state/tree-snapshot.ts";
 import { writeSnapshotFile } from "./snapshot-file.ts";
 
 /** Number of nodes that an export reads in one turn of the event loop. */
@@ -49,11 +49,11 @@ export function exportTree(
   { hasZxid, hasSessions = false }: ExportOptions,
 ): AsyncIterable<Uint8Array> {
   const { tree, values, zxid } = store;
-  const [cut, hold] = [new TreeCut(tree), values.hold()];
+  const [snapshot, hold] = [new TreeSnapshot(tree), values.hold()];
   const options = { lastZxid: hasZxid ? zxid : undefined, values, sessions: hasSessions ? store.sessions.all() : [] };
   async function* pieces(): AsyncIterable<Uint8Array> {
     try {
-      for (const piece of writeSnapshotFile(await recordsOf(cut, hasSessions), options)) {
+      for (const piece of writeSnapshotFile(await recordsOf(snapshot, hasSessions), options)) {
         yield piece;
         await nextTurn();
       }
@@ -68,11 +68,11 @@ export function exportTree(
  * Collects the records of a point-in-time view of the tree, and then closes the view. They are ordered by depth, so
  * that each node comes after its parent.
  */
-async function recordsOf(cut: TreeCut, hasEphemerals: boolean): Promise<readonly FullRecord[]> {
+async function recordsOf(snapshot: TreeSnapshot, hasEphemerals: boolean): Promise<readonly FullRecord[]> {
   const levels: FullRecord[][] = [];
   try {
-    for (let row = 1; !cut.isDone; row++) {
-      const record = cut.next();
+    for (let row = 1; !snapshot.isDone; row++) {
+      const record = snapshot.next();
       if (record !== undefined && (hasEphemerals || record.lifetime?.type !== "ephemeral")) {
         const depth = record.path === ROOT ? 0 : record.path.split("/").length;
         (levels[depth] ??= []).push(record);
@@ -80,7 +80,7 @@ async function recordsOf(cut: TreeCut, hasEphemerals: boolean): Promise<readonly
       if (row % ROWS === 0) await nextTurn();
     }
   } finally {
-    cut.close();
+    snapshot.close();
   }
   return levels.flat();
 }

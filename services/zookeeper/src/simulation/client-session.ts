@@ -10,7 +10,7 @@ import type { Operation } from "../client/requests.ts";
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { NOTIFICATION_XID, PING_XID } from "../gateway/opcodes.ts";
 import type { Run } from "./history.ts";
-import { handshakePacket, pingPacket, readAdmission, readReply, type Reply, requestPacket } from "./packets.ts";
+import { handshakePacket, pingPacket, readConnectResponse, readReply, type Reply, requestPacket } from "./packets.ts";
 
 /**
  * What a session reports to its owner. After `disconnected` or `expired`, the connection's watches are gone and its
@@ -110,7 +110,7 @@ export class ClientSession {
 
   private onPacket(server: NodeId, packet: Uint8Array): void {
     this.receivedAt = this.run.now;
-    if (this.server === undefined) return this.onAdmission(server, packet);
+    if (this.server === undefined) return this.onConnectResponse(server, packet);
     const reply = readReply(packet);
     if (reply.xid === PING_XID) return;
     if (reply.xid === NOTIFICATION_XID) {
@@ -125,8 +125,8 @@ export class ClientSession {
     onReply(reply);
   }
 
-  private onAdmission(server: NodeId, packet: Uint8Array): void {
-    const { session, password } = readAdmission(packet);
+  private onConnectResponse(server: NodeId, packet: Uint8Array): void {
+    const { session, password } = readConnectResponse(packet);
     const isNew = this.id === 0;
     this.id = session;
     this.password = password;

@@ -11,7 +11,7 @@ import { create, EPHEMERAL, type Operation, operation, read, remove, setData, sy
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
 import { dataOf, type History, PATHS, type Run, type Write } from "./history.ts";
-import { handshakePacket, pingPacket, readAdmission, readReply, requestPacket } from "./packets.ts";
+import { handshakePacket, pingPacket, readConnectResponse, readReply, requestPacket } from "./packets.ts";
 import { type Request, SessionChecker } from "./session-checker.ts";
 
 const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
@@ -147,7 +147,7 @@ export class Client {
   }
 
   private onHandshake(packet: Uint8Array): void {
-    const { session, password, isReadOnly } = readAdmission(packet);
+    const { session, password, isReadOnly } = readConnectResponse(packet);
     if (this.session !== 0 && session !== this.session) {
       // A server without a leader did not know the session and made up a temporary one, so try another server.
       if (isReadOnly) return this.disconnect();

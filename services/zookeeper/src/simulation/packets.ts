@@ -15,7 +15,7 @@ export interface Reply {
 }
 
 /** The reply to a handshake. The session is 0 if it has expired. */
-interface Admission {
+interface ConnectResponse {
   readonly session: number;
   readonly password: string;
   readonly isReadOnly: boolean;
@@ -24,7 +24,7 @@ interface Admission {
 const LENGTH_BYTES = 4;
 const out = new JuteWriter();
 
-export function handshakePacket(handshake: Omit<Handshake, "isModern">): Uint8Array {
+export function handshakePacket(handshake: Omit<Handshake, "hasReadOnlyFlag">): Uint8Array {
   out.int(0);
   out.long(handshake.lastZxid);
   out.int(handshake.timeoutMs);
@@ -50,7 +50,7 @@ export function pingPacket(): Uint8Array {
   return requestPacket(PING_XID, { op: Read.ping, record: new Uint8Array(0) });
 }
 
-export function readAdmission(packet: Uint8Array): Admission {
+export function readConnectResponse(packet: Uint8Array): ConnectResponse {
   const body = new JuteReader(packet, LENGTH_BYTES);
   // Skip the protocol version and the timeout.
   body.int();

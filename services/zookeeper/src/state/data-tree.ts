@@ -58,7 +58,7 @@ export interface TreeReader {
 /**
  * Matches the names of the ephemeral nodes that locks and elections use in the recipes of ZooKeeper, Curator and kazoo.
  */
-const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_|read-|write-)|__(?:r?lock|READ|WRIT)__)(\d{10})$/;
+const LOCK_NODE_NAME = /(?:(?:^|-)(?:lock-|latch-|n_|read-|write-)|__(?:r?lock|READ|WRIT)__)(\d{10})$/;
 
 /**
  * Approximate memory of a node, not counting its path and data. `LIFETIME_BYTES` is added for an ephemeral, container
@@ -414,7 +414,7 @@ export class DataTree {
 
   private own(session: SessionId, path: string): void {
     const name = nameOf(path);
-    const sequence = IN_QUEUE.exec(name)?.[1];
+    const sequence = LOCK_NODE_NAME.exec(name)?.[1];
     if (sequence !== undefined) this.locks.enter(parentOf(path)!, name, Number(sequence));
     const paths = this.owned.get(session);
     if (paths === undefined) this.owned.set(session, new Set([path]));

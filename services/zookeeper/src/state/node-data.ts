@@ -25,7 +25,7 @@ export type Data = string | StoredData | undefined;
  * Data below this path always stays in memory, because the server reads the configuration and the quotas while it
  * applies commands.
  */
-const OWN_NODES = "/zookeeper/";
+const SYSTEM_PREFIX = "/zookeeper/";
 
 /**
  * Returns the form in which a node keeps `data`, and moves large data to disk. The caller must eventually release the
@@ -33,7 +33,7 @@ const OWN_NODES = "/zookeeper/";
  */
 export function keptData(values: Values, path: string, data: Data): Data {
   const isLarge = typeof data === "string" && data.length >= LARGE_VALUE_BYTES;
-  if (!isLarge || path.startsWith(OWN_NODES)) return data;
+  if (!isLarge || path.startsWith(SYSTEM_PREFIX)) return data;
   const bytes = Buffer.from(data, "latin1");
   return { ref: values.append(bytes), length: bytes.length, checksum: crc32(bytes) + 1 };
 }

@@ -107,7 +107,7 @@ export function readMultiHeader(record: JuteReader): number | undefined {
  * What the gateway needs to know about a write before it enters the log: whether it is malformed, only deletes or
  * checks nodes, creates an ephemeral node, or makes some other change.
  */
-type Content = "malformed" | "removal" | "ephemeral" | "other";
+type WriteKind = "malformed" | "removal" | "ephemeral" | "other";
 
 /** Consumes one entry of an access control list. It is not called for the open list. */
 type OnAclEntry = (record: JuteReader) => void;
@@ -116,10 +116,10 @@ type OnAclEntry = (record: JuteReader) => void;
  * Classifies a write request without applying it.
  * @param record - The record of an operation `op`.
  */
-export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
+export function classifyWrite(op: number, record: JuteReader, onEntry?: OnAclEntry): WriteKind {
   try {
     if (op !== Op.multi) return partOf(op, skipRecord(op, record, onEntry));
-    let content: Content = "removal";
+    let kind: WriteKind = "removal";
     for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
       if (!PARTS.has(type)) return "malformed";
       const flags = skipRecord(type, record, onEntry);
@@ -127,9 +127,9 @@ export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry):
       // ZooKeeper checks these flags while it decodes the request.
       if (type !== Op.createTtl && (mode === undefined || mode.type === "ttl")) return "malformed";
       const part = partOf(type, flags);
-      if (part !== "removal" && content !== "ephemeral") content = part;
+      if (part !== "removal" && kind !== "ephemeral") kind = part;
     }
-    return content;
+    return kind;
   } catch (error) {
     if (error instanceof MalformedInput) return "malformed";
     throw error;
@@ -145,7 +145,7 @@ export function createsTtlNode(op: number, record: JuteReader): boolean {
   return false;
 }
 
-function partOf(op: number, flags: number): Content {
+function partOf(op: number, flags: number): WriteKind {
   if (MODES[flags]?.type === "ephemeral") return "ephemeral";
   return op === Op.delete || op === Op.check ? "removal" : "other";
 }

@@ -10,7 +10,7 @@ import type { SessionId } from "./session-id.ts";
 
 /**
  * The value of `Session.server` for a session that was imported from Apache ZooKeeper, until its client reconnects.
- * ZooKeeper's files do not say when that client was last heard from. So {@link Sessions.abandon} leaves such a session
+ * ZooKeeper's files do not say when that client was last heard from. So {@link Sessions.onServerRestart} leaves such a session
  * alone, and it expires one timeout after the ensemble has a leader.
  */
 export const IMPORTED = "(imported)";
@@ -56,7 +56,7 @@ export class Sessions {
    * Called when a server has restarted: marks its sessions as having no server. Returns all sessions that have no
    * server and whose timeout has passed.
    */
-  abandon(server: string, timeMs: number): readonly Session[] {
+  onServerRestart(server: string, timeMs: number): readonly Session[] {
     for (const session of this.sessions.values()) {
       if (session.server === server) this.sessions.set(session.id, { ...session, server: "" });
     }

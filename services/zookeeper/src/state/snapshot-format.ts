@@ -10,7 +10,7 @@ import { DataTree } from "./data-tree.ts";
 import { recordCodec } from "./records.ts";
 import { sessionCodec } from "./results.ts";
 import { type Session, Sessions } from "./sessions.ts";
-import { TreeCut } from "./tree-cut.ts";
+import { TreeSnapshot } from "./tree-snapshot.ts";
 
 const FORMAT = 2;
 /** The kinds of rows. These numbers are stored on disk, so add new ones but never renumber. */
@@ -31,27 +31,27 @@ export interface StoreState {
   readonly sessions: Sessions;
   readonly zxid: number;
   readonly term: number | undefined;
-  readonly history: number;
+  readonly resultsHash: number;
 }
 
 export class StoreRows implements RowSource {
   readonly format: number = FORMAT;
-  private readonly cuts: { readonly kind: number; readonly cut: TreeCut }[];
+  private readonly snapshots: { readonly kind: number; readonly snapshot: TreeSnapshot }[];
   private readonly sessions: Session[];
   private readonly header: readonly number[];
   /** The store's consensus term. It is reset to undefined once it has been written to the snapshot. */
   private term: number | undefined;
   private nodes = 0;
 
-  constructor({ tree, loading, sessions, zxid, term, history }: StoreState) {
+  constructor({ tree, loading, sessions, zxid, term, resultsHash }: StoreState) {
     this.term = term;
-    this.cuts = [{ kind: Kind.node, cut: new TreeCut(tree) }];
+    this.snapshots = [{ kind: Kind.node, snapshot: new TreeSnapshot(tree) }];
     if (loading !== undefined) {
-      this.cuts.push({ kind: Kind.loading, cut: new TreeCut(loading.tree) });
+      this.snapshots.push({ kind: Kind.loading, snapshot: new TreeSnapshot(loading.tree) });
     }
     this.sessions = [...sessions.all()];
     // The third number is 0 if no import is in progress. Otherwise it is the imported tree's zxid plus one.
-    this.header = [zxid, history, loading === undefined ? 0 : loading.zxid + 1];
+    this.header = [zxid, resultsHash, loading === undefined ? 0 : loading.zxid + 1];
   }
 
   writeHeader(writer: Writer): void {
@@ -70,9 +70,9 @@ export class StoreRows implements RowSource {
       return Kind.session;
     }
     for (let skipped = 0; skipped < SKIPPED; skipped++) {
-      const next = this.cuts.find(({ cut }) => !cut.isDone);
+      const next = this.snapshots.find(({ snapshot }) => !snapshot.isDone);
       if (next === undefined) return undefined;
-      const record = next.cut.next();
+      const record = next.snapshot.next();
       if (record === undefined) continue;
       this.nodes++;
       recordCodec.write(writer, record);
@@ -86,7 +86,7 @@ export class StoreRows implements RowSource {
   }
 
   close(): void {
-    for (const { cut } of this.cuts) cut.close();
+    for (const { snapshot } of this.snapshots) snapshot.close();
   }
 }
 
@@ -99,17 +99,17 @@ export class StoreReader implements RowSink {
   private loading: LoadingTree | undefined;
   private zxid = 0;
   private term: number | undefined;
-  private history = 0;
+  private resultsHash = 0;
   private nodes = 0;
 
   get state(): StoreState {
-    const { tree, loading, sessions, zxid, term, history } = this;
-    return { tree, loading, sessions, zxid, term, history };
+    const { tree, loading, sessions, zxid, term, resultsHash } = this;
+    return { tree, loading, sessions, zxid, term, resultsHash };
   }
 
   readHeader(reader: Reader): void {
     this.zxid = uint.read(reader);
-    this.history = uint.read(reader);
+    this.resultsHash = uint.read(reader);
     const loading = uint.read(reader);
     if (loading > 0) this.loading = { tree: new DataTree(this.values), zxid: loading - 1 };
   }

@@ -20,7 +20,7 @@ import {
 } from "@quorate/consensus";
 import { type Codec, MalformedInput, unreachable } from "@quorate/kernel";
 
-import { Range } from "../distribution.ts";
+import { AvgMinMax } from "../distribution.ts";
 import { JuteReader } from "../wire/reader.ts";
 import { OPEN_ACL, READ_ACL } from "./acl.ts";
 import {
@@ -82,13 +82,13 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   /** Number of times that an import or a snapshot has replaced the whole tree. A replacement fires no watches. */
   replacements = 0;
   /** Bytes of the commands that this replica has applied. */
-  readonly applied: Range = new Range();
+  readonly applied: AvgMinMax = new AvgMinMax();
   /** Number of expired sessions in the commands that this replica has applied. */
   expired = 0;
   /** Hashes of the state at regular zxids, with which operators compare replicas. */
   readonly digests: DigestLog = new DigestLog();
   /** The zxid and wall-clock time of the last snapshot that this replica wrote or installed. */
-  lastImage: { readonly zxid: number; readonly timeMs: number } | undefined;
+  lastSnapshot: { readonly zxid: number; readonly timeMs: number } | undefined;
   /** Called for each ephemeral node that is deleted because its session has ended. The audit log sets it. */
   onEphemeralDeleted: ((session: SessionId, path: string) => void) | undefined;
   private loading: LoadingTree | undefined;
@@ -110,7 +110,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   /** While a large command is half applied: the zxid before that command. Otherwise undefined. */
   private unfinishedAfter: number | undefined;
   /** Hash over all results: equal on replicas that have applied the same commands. */
-  private history = 0;
+  private resultsHash = 0;
   private quotas: Quotas = new Quotas(this.tree);
   private operations: Operations = new Operations(this.tree, this.quotas);
 
@@ -216,7 +216,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   private conclude(before: number, result: StoreResult): StoreResult {
-    this.history = Math.imul(this.history ^ result.code ^ result.zxid, 0x01000193);
+    this.resultsHash = Math.imul(this.resultsHash ^ result.code ^ result.zxid, 0x01000193);
     this.digests.observe(before, this.zxid, this.digest());
     return result;
   }
@@ -260,7 +260,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
         }
         return { zxid: this.zxid, code: Code.ok };
       case "start":
-        for (const { id } of this.sessions.abandon(command.server, timeMs)) {
+        for (const { id } of this.sessions.onServerRestart(command.server, timeMs)) {
           this.end(id, { zxid: ++this.zxid, timeMs });
         }
         return { zxid: this.zxid, code: Code.ok };
@@ -401,8 +401,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
 
   snapshot(): SnapshotSource {
     const { tree, loading, sessions, zxid, term } = this;
-    this.lastImage = { zxid, timeMs: Date.now() };
-    return new RowSnapshotSource(new StoreRows({ tree, loading, sessions, zxid, term, history: this.history >>> 0 }));
+    this.lastSnapshot = { zxid, timeMs: Date.now() };
+    const state = { tree, loading, sessions, zxid, term, resultsHash: this.resultsHash >>> 0 };
+    return new RowSnapshotSource(new StoreRows(state));
   }
 
   receive(): SnapshotSink {
@@ -415,10 +416,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.unfinishedAfter = undefined;
     this.loading = state.loading;
     this.sessions = state.sessions;
-    this.history = state.history;
+    this.resultsHash = state.resultsHash;
     this.term = state.term;
     this.replace(state.tree, state.zxid);
-    this.lastImage = { zxid: state.zxid, timeMs: Date.now() };
+    this.lastSnapshot = { zxid: state.zxid, timeMs: Date.now() };
   }
 
   /**
@@ -426,6 +427,6 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
    * stat.
    */
   digest(): number {
-    return (this.history + this.tree.nodes.checksum) >>> 0;
+    return (this.resultsHash + this.tree.nodes.checksum) >>> 0;
   }
 }

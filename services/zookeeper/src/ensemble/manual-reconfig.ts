@@ -34,7 +34,7 @@ import { byNumber, LISTING, listingOf, nextServers } from "./listed-servers.ts";
 import { memberName, serverId } from "./member-names.ts";
 import { recoveryAdvice } from "./recovery-advice.ts";
 
-export interface RoutinesOptions {
+export interface ManualReconfigOptions {
   /**
    * The `server.N` lines of `zoo.cfg` by number. The node connects to these addresses. When a server announces that it
    * has moved, its entry is updated.
@@ -66,14 +66,14 @@ const ANNOUNCE_STEPS = 4;
 /** A server that `zoo.cfg` does not list is removed once it has been unreachable for this long. */
 const GONE_MS = 10_000;
 
-export class Routines {
+export class ManualReconfig {
   readonly routes: ReadonlyMap<string, Route> = new Map([
     [ANNOUNCE, { method: "POST", answer: (request) => this.onAnnouncement(request) }],
   ]);
   private readonly host: ServiceHost;
   private readonly group: Group<StoreResult>;
   private readonly store: ZooKeeperStore;
-  private readonly options: RoutinesOptions;
+  private readonly options: ManualReconfigOptions;
   /** Since when each member has been unreachable, in milliseconds of the monotonic clock. */
   private readonly downSince = new Map<NodeId, number>();
   private isBusy = false;
@@ -81,7 +81,7 @@ export class Routines {
   private warning = "";
   private stop: (() => void) | undefined;
 
-  constructor(host: ServiceHost, group: Group<StoreResult>, store: ZooKeeperStore, options: RoutinesOptions) {
+  constructor(host: ServiceHost, group: Group<StoreResult>, store: ZooKeeperStore, options: ManualReconfigOptions) {
     this.host = host;
     this.group = group;
     this.store = store;
@@ -192,7 +192,7 @@ export class Routines {
   private async followFiles(): Promise<void> {
     const { group, store, options } = this;
     const listed = [...options.lines.values()];
-    this.checkStrangers(listed);
+    this.checkOtherEnsemble(listed);
     if (options.allowsReconfig || !store.isConfigured) return;
     const listing = listingOf(listed);
     const { voters } = group.log.configuration;
@@ -211,12 +211,12 @@ export class Routines {
    * several new servers start and reach no existing member. If they form a majority of the servers in their `zoo.cfg`,
    * they create a second ensemble. Admission does not stop that one (admission-A8), because this ensemble does not list its servers yet.
    */
-  private checkStrangers(listed: readonly ConfiguredServer[]): void {
+  private checkOtherEnsemble(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
     const others = (this.host.node.admissionStatus?.peers ?? []).filter(({ mismatch }) => mismatch === "otherCluster");
-    const strangers = participants.map(({ id }) => id).filter((id) => others.some(({ name }) => serverId(name) === id));
-    if (strangers.length <= participants.length / 2) return;
-    const reason = `the servers ${strangers.join(", ")} have formed a different ensemble. If that was an accident, stop them, move their "quorate" directories away, and start them after this server. If theirs is the ensemble that you want, leave this server off: a new ensemble on reused machines needs its own QUORATE_CLUSTER_TOKEN`;
+    const foreign = participants.map(({ id }) => id).filter((id) => others.some(({ name }) => serverId(name) === id));
+    if (foreign.length <= participants.length / 2) return;
+    const reason = `the servers ${foreign.join(", ")} have formed a different ensemble. If that was an accident, stop them, move their "quorate" directories away, and start them after this server. If theirs is the ensemble that you want, leave this server off: a new ensemble on reused machines needs its own QUORATE_CLUSTER_TOKEN`;
     this.options.onFatal(new ZooConfigError(reason));
   }
 

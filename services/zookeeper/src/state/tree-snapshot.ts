@@ -2,7 +2,7 @@
 
 import type { DataTree, FullRecord, TreeReader } from "./data-tree.ts";
 
-export class TreeCut implements TreeReader {
+export class TreeSnapshot implements TreeReader {
   private readonly tree: DataTree;
   private readonly stop: () => void;
   /**
