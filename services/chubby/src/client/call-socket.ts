@@ -31,7 +31,7 @@ const CONNECT_MS = 3000;
  */
 const SILENT_MS = 1000;
 
-/** Stands in for the response to a call that we have stopped waiting for, although the node works. */
+/** The response of a call that has timed out although the node still answers other calls. */
 const UNANSWERED: CallResponse = { status: 503, body: { code: "unavailable", error: "" } };
 
 export class CallSocket {

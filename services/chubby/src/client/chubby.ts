@@ -41,7 +41,7 @@ import {
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { base64Of, checkAcl, modeOf, withLimit } from "./arguments.ts";
-import { WakingClock } from "./clock.ts";
+import { SuspendAwareClock } from "./clock.ts";
 import { ChubbyError, closed, hasReason, isRead, refusal } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import { ANSWER_MS, LiveSession, type SessionEvent, type SessionListener } from "./live-session.ts";
@@ -137,7 +137,7 @@ export class Chubby {
   private readonly timeoutMs: number;
   private readonly onEvent: ((event: SessionEvent) => void) | undefined;
   private readonly calls: FileCalls;
-  private readonly clock = new WakingClock();
+  private readonly clock = new SuspendAwareClock();
   private beginning: Promise<LiveSession> | undefined;
   private live: LiveSession | undefined;
   /** Open files of the session, by handle. */
@@ -338,7 +338,7 @@ export class Chubby {
     const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);
     // Let the caller get the handle first, because its listener may use it.
-    for (const event of early) setImmediate(() => this.tell(handle, ...event));
+    for (const event of early) setImmediate(() => this.notifyHandle(handle, ...event));
     return file;
   }
 
@@ -517,7 +517,7 @@ export class Chubby {
     this.live = undefined;
     // End the expired session's locks now, rather than waiting for its timer, which may fire late.
     live?.expire();
-    // All waiting calls share one short try after another, so that each call can give up at its own time.
+    // The waiting calls share a series of short attempts, so that each call can give up at its own timeout.
     const endMs = performance.now() + requestMs(this.timeoutMs, limit);
     for (;;) {
       limit?.signal.throwIfAborted();
@@ -539,7 +539,7 @@ export class Chubby {
         else for (const [handle, file] of this.files) if (file.isWatched) void this.checkFile(handle, file);
         notify(this.calls.logger, "the onEvent listener", () => this.onEvent?.(event));
       },
-      onHandle: ({ handle, event, path }) => this.tell(handle, event, path),
+      onHandle: ({ handle, event, path }) => this.notifyHandle(handle, event, path),
       checkLocks: (isValid) => Promise.all(Array.from(this.files.values(), (file) => file.checkLock(isValid))),
     };
     const live = await LiveSession.begin(this.master, this.settings, this.clock, listener);
@@ -587,7 +587,7 @@ export class Chubby {
     if (this.locks.get(path) === used) this.locks.delete(path);
   }
 
-  private tell(handle: number, event: EventName, path: string): void {
+  private notifyHandle(handle: number, event: EventName, path: string): void {
     this.earlyEvents.get(handle)?.push([event, path]);
     const file = this.files.get(handle);
     // An invalid handle gets no further events, not even when its session expires.
@@ -598,7 +598,7 @@ export class Chubby {
   /** Tells a handle's listener if its file is gone, because that event may have been lost in a failover. */
   private async checkFile(handle: number, file: OpenFile): Promise<void> {
     // An error means that the session has ended, which the listener hears anyway, or that we may not read the file.
-    if (await file.isDeleted().catch(() => false)) this.tell(handle, "handleInvalid", file.path);
+    if (await file.isDeleted().catch(() => false)) this.notifyHandle(handle, "handleInvalid", file.path);
   }
 
   /** Tells every handle that it has ended with its session (Burrows 2006, §2.5). */

@@ -9,7 +9,7 @@
  */
 const JUMP_MS = 50;
 
-export class WakingClock {
+export class SuspendAwareClock {
   private monotonic = performance.now();
   private timeOfDay = Date.now();
   private suspendedMs = 0;

@@ -2,7 +2,7 @@
 
 import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
 
-import type { WakingClock } from "./clock.ts";
+import type { SuspendAwareClock } from "./clock.ts";
 import type { JsonAnswer, MasterClient } from "./master-client.ts";
 
 /**
@@ -48,7 +48,7 @@ export class LiveSession {
   isClosed = false;
   private readonly master: MasterClient;
   private readonly settings: SessionSettings;
-  private readonly clock: WakingClock;
+  private readonly clock: SuspendAwareClock;
   private readonly listener: SessionListener;
   private state: SessionState = "valid";
   private timer: NodeJS.Timeout | undefined;
@@ -60,7 +60,7 @@ export class LiveSession {
   static async begin(
     master: MasterClient,
     settings: SessionSettings,
-    clock: WakingClock,
+    clock: SuspendAwareClock,
     listener: SessionListener,
   ): Promise<LiveSession> {
     let sentAt = 0;
@@ -77,7 +77,7 @@ export class LiveSession {
     session: Session,
     master: MasterClient,
     settings: SessionSettings,
-    clock: WakingClock,
+    clock: SuspendAwareClock,
     listener: SessionListener,
   ) {
     this.session = session;

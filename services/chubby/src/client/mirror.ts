@@ -87,7 +87,7 @@ export class Mirror {
 
   private async copy(path: string, signal: AbortSignal): Promise<void> {
     const { target } = this.options;
-    const place = this.placeOf(path);
+    const place = this.targetOf(path);
     const file = await this.source.read(path, { signal });
     const old = await target.read(place, { signal });
     if (file !== undefined && file.stat.acl.read !== "") {
@@ -112,8 +112,8 @@ export class Mirror {
     const children = await this.source.list(path, { signal });
     const copies = new Map((await target.list(place, { signal })).map((each) => [each.path, each]));
     for (const child of children) {
-      const copy = copies.get(this.placeOf(child.path));
-      copies.delete(this.placeOf(child.path));
+      const copy = copies.get(this.targetOf(child.path));
+      copies.delete(this.targetOf(child.path));
       if (!isSame(child, copy)) await this.update(child.path, signal);
     }
     for (const rest of copies.keys()) await this.remove(rest, signal);
@@ -150,7 +150,7 @@ export class Mirror {
     this.watched.set(path, await this.source.open(path, options));
   }
 
-  private placeOf(path: string): string {
+  private targetOf(path: string): string {
     const { from, to = from } = this.options;
     return path === from ? to : `${to}/${path.slice(from.length)}`.replaceAll(/\/{2,}/g, "/");
   }

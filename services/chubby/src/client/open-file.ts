@@ -277,7 +277,7 @@ export class OpenFile {
     this.endLock();
     const { handle, session } = this;
     const send = () => this.calls.call("close", { session: session.name, handle });
-    return (this.closed ??= this.persist(send).then(() => this.calls.onClosed(handle)));
+    return (this.closed ??= this.retryRelease(send).then(() => this.calls.onClosed(handle)));
   }
 
   /**
@@ -373,14 +373,14 @@ export class OpenFile {
 
   private sendRelease(): Promise<void> {
     const sequence = ++this.sequence;
-    return this.persist(() => this.send("release", {}, sequence));
+    return this.retryRelease(() => this.send("release", {}, sequence));
   }
 
   /**
    * Repeats a request that frees the lock for as long as the session may live. If the client gave up and the session
    * survived the outage, the lock would stay held.
    */
-  private async persist(send: () => Promise<unknown>): Promise<void> {
+  private async retryRelease(send: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
         return void (await send());

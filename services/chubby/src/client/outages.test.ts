@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/wait";
 import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
 import type { ChubbyServer } from "../gateway/server.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
-import type { WakingClock } from "./clock.ts";
+import type { SuspendAwareClock } from "./clock.ts";
 import { cutOff, masterOf } from "./master-client.fixture.ts";
 
 /** The cell's leases outlast a test, so that only the client's clock decides when a session is in jeopardy or expires. */
@@ -25,7 +25,7 @@ async function setUp(t: TestContext, options: Partial<ChubbyOptions> = {}) {
   const other = new Chubby({ endpoints, settings });
   for (const client of [cell, other]) closeFirst(t, client);
   await other.connect();
-  const clock = Reflect.get(cell, "clock") as WakingClock;
+  const clock = Reflect.get(cell, "clock") as SuspendAwareClock;
   const now = clock.now.bind(clock);
   let skippedMs = 0;
   clock.now = () => now() + skippedMs;

@@ -17,7 +17,7 @@ import {
 import * as v from "valibot";
 
 const MOST_DELAY_MS = 60_000;
-const MOST_TOGETHER = 1000;
+const MAX_BATCH = 1000;
 const MOST_SESSION_CHARS = 64;
 /** Stop validating at the first issue, because a hostile body could have hundreds of thousands. */
 const FIRST_ISSUE = { abortEarly: true };
@@ -134,11 +134,11 @@ export function readCall(name: CallName, body: unknown, principals: readonly str
   return { ...optional, ...parsed.output, type: name, principals } as unknown as Call;
 }
 
-const together = v.strictObject({ calls: v.pipe(v.array(schemas.keepAlive), v.maxLength(MOST_TOGETHER)) });
+const keepAliveBatch = v.strictObject({ calls: v.pipe(v.array(schemas.keepAlive), v.maxLength(MAX_BATCH)) });
 
 /** Reads the KeepAlives that a proxy sends together. Returns the calls, or what is wrong. */
 export function readKeepAlives(body: unknown): readonly Call[] | string {
-  const parsed = v.safeParse(together, body, FIRST_ISSUE);
+  const parsed = v.safeParse(keepAliveBatch, body, FIRST_ISSUE);
   if (!parsed.success) return parsed.issues[0].message;
   // The cast is safe because the schema has checked the fields of a KeepAlive.
   return parsed.output.calls.map((call) => {

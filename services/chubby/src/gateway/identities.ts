@@ -18,7 +18,7 @@ export class Identities {
    * Caches each client's authenticated names, because reading certificates and hashing tokens is slow. Names from a
    * certificate are cached per socket, and names from a token per `Caller`.
    */
-  private readonly proved = new WeakMap<Caller | Socket, readonly string[]>();
+  private readonly cache = new WeakMap<Caller | Socket, readonly string[]>();
 
   /**
    * Loads the known tokens.
@@ -37,8 +37,8 @@ export class Identities {
    */
   of(caller: Caller): readonly string[] {
     const key = caller.authorization === undefined ? caller.socket : caller;
-    let names = this.proved.get(key);
-    if (names === undefined) this.proved.set(key, (names = this.namesOf(caller)));
+    let names = this.cache.get(key);
+    if (names === undefined) this.cache.set(key, (names = this.namesOf(caller)));
     return names;
   }
 

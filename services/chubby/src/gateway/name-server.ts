@@ -96,7 +96,7 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
     if (type === "AAAA" && isIPv6(host)) return [{ ...about, type, data: host }];
     return type === "TXT" ? [{ ...about, type, data: line.slice(0, 255) }] : [];
   });
-  const answers = draw(found, PACKET_BYTES - encodingLength(common));
+  const answers = pickAtRandom(found, PACKET_BYTES - encodingLength(common));
   return encode({ ...common, flags: AUTHORITATIVE_ANSWER, answers });
 }
 
@@ -105,7 +105,7 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
  * use only the first address, and a packet may not hold all, so a fixed order would leave some servers without traffic.
  * The response is not marked as truncated, because resolvers would then retry over TCP, which this server does not offer.
  */
-function draw(answers: Answer[], bytes: number): Answer[] {
+function pickAtRandom(answers: Answer[], bytes: number): Answer[] {
   const drawn: Answer[] = [];
   let left = bytes;
   while (answers.length > 0) {

@@ -35,7 +35,7 @@ const WINDOW_MS = 100;
  * Maximum number of KeepAlives in a batch. It is small because the master answers the whole batch as soon as it has an
  * event or invalidation for one client.
  */
-const MOST_TOGETHER = 20;
+const MAX_BATCH = 20;
 /**
  * Timeout of a relayed call. It is longer than a lease, because the master may delay a change until an unreachable
  * client's lease has expired.
@@ -100,7 +100,7 @@ export class ChubbyProxy {
   private keepAlive(call: object): Promise<HttpResponse> {
     return new Promise((resolve) => {
       this.waiting.push({ call, resolve });
-      if (this.waiting.length >= MOST_TOGETHER) void this.send();
+      if (this.waiting.length >= MAX_BATCH) void this.send();
       else this.timer ??= setTimeout(() => void this.send(), WINDOW_MS);
     });
   }
@@ -128,7 +128,7 @@ export class ChubbyProxy {
     let attempts = 0;
     const { answers } = await this.master.call<Renewals>("keepAlives", RENEW_MS, (waitMs) => {
       // Each KeepAlive says how much of its lease is left, and the master may hold it for most of that time. On a
-      // retry, that figure is outdated. So send `leftMs: 0`, which makes the master answer at once.
+      // retry, that value is outdated. So send `leftMs: 0`, which makes the master answer at once.
       const sent = attempts++ === 0 ? calls : calls.map((call) => ({ ...call, leftMs: 0 }));
       return { body: { calls: sent }, waitMs };
     });

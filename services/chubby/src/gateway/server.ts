@@ -106,7 +106,7 @@ export class ChubbyServer {
     const handlers = new Map(CALL_NAMES.map((name) => [name as string, this.handlerOf(name)]));
     handlers.set(
       "keepAlives",
-      relayed((...call) => this.answerTogether(...call)),
+      relayed((...call) => this.answerBatch(...call)),
     );
     this.port = new CallPort(handlers);
   }
@@ -167,7 +167,7 @@ export class ChubbyServer {
   }
 
   /** Handles a batch of KeepAlives from a proxy. As soon as one of them has its answer, the others are answered too. */
-  private async answerTogether(body: unknown, caller: Caller): Promise<HttpResponse> {
+  private async answerBatch(body: unknown, caller: Caller): Promise<HttpResponse> {
     const calls = readKeepAlives(body);
     if (typeof calls === "string") return refusal("badRequest", calls);
     const ids = calls.map(() => ++this.lastCall);
