@@ -3,7 +3,7 @@
 import { startTimer } from "@quorate/calls";
 import { start, type Task, Timeout, type Timers } from "@quorate/commit/ledger";
 
-import { Roster } from "./roster.ts";
+import { ActiveList } from "./active-list.ts";
 import { TimeLimit } from "./time.ts";
 
 export const systemTimers: Timers = {
@@ -29,7 +29,7 @@ export const backgroundTimers: Timers = {
  * truthfully how far it has come.
  */
 export class ExpiringTimers implements Timers {
-  private readonly pending = new Roster<() => void>();
+  private readonly pending = new ActiveList<() => void>();
   private isExpired = false;
 
   now(): number {

@@ -73,9 +73,9 @@ export function wasRefused(error: unknown): boolean {
 }
 
 /**
- * Makes a QuorateError of a failure in our own steps, such as connecting or preparing. A database's lasting objection
- * to the commit stays the driver's error, because it concerns the application's statements: a deferred constraint, for
- * example, is checked only then.
+ * Makes a QuorateError of a failure in our own steps, such as connecting or preparing. A permanent error from a
+ * database's commit stays the driver's error, because it concerns the application's statements: a deferred constraint,
+ * for example, is checked only then.
  */
 export function ownFailure(error: unknown, participant: string | undefined): unknown {
   if (error instanceof QuorateError) return error;
@@ -108,7 +108,7 @@ export function explained(error: unknown, participant: string | undefined, await
   if (participant === undefined && !isOwn) return error;
   const { message, stack = "" } = error;
   const name = isOwn || message.startsWith(`${participant}: `) ? "" : `${participant}: `;
-  error.message = `${OUTCOME}: ${name}${message}${stepAfter(error, participant, awaited, isLast ? AGAIN : LONGER)}`;
+  error.message = `${OUTCOME}: ${name}${message}${remedyFor(error, participant, awaited, isLast ? AGAIN : LONGER)}`;
   error.stack = stack.replace(message, () => error.message);
   return error;
 }
@@ -117,7 +117,7 @@ export function explained(error: unknown, participant: string | undefined, await
  * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
  * on the application.
  */
-function stepAfter(error: Error, participant: string | undefined, awaited: Waiting, next: string): string {
+function remedyFor(error: Error, participant: string | undefined, awaited: Waiting, next: string): string {
   if (error instanceof TimeLimit) {
     const place = awaited.names.length === 0 ? "" : ` at ${awaited.names.join(", ")}`;
     return awaited.isQuerying

@@ -19,7 +19,7 @@ import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
 import { LostCommit } from "./aborted.ts";
-import { Deadlocks } from "./deadlocks.ts";
+import { DeadlockDetector } from "./deadlocks.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
@@ -41,7 +41,7 @@ export interface Plan {
 
 export class Coordinator {
   readonly participants: Connections;
-  readonly deadlocks: Deadlocks;
+  readonly deadlocks: DeadlockDetector;
   private readonly directory: Directory;
   /**
    * Recovery has its own connections. In a shared pool, all connections could be taken by transactions that wait for
@@ -65,7 +65,7 @@ export class Coordinator {
       return database?.type === "http" ? undefined : database?.waits;
     };
     const names = directory.databases.map(({ name }) => name);
-    this.deadlocks = new Deadlocks({ names, readerOf, ledgerOf: (name) => directory.known(name)?.ledger }, logger);
+    this.deadlocks = new DeadlockDetector({ names, readerOf, ledgerOf: (db) => directory.known(db)?.ledger }, logger);
     this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
       timers: backgroundTimers,
@@ -74,7 +74,7 @@ export class Coordinator {
       isUsed: (name) => directory.known(name) !== undefined,
       onEvent: (event) => {
         if (event.type === "settled") this.recovered++;
-        // Closing the connections makes the running polls fail, which is no news.
+        // Closing the connections makes the running polls fail, which is not worth logging.
         if (this.isClosed) return;
         // Log later, so that an exception in the application's logger does not count as a failure of the poll.
         queueMicrotask(() => logRecovery(logger, event));
@@ -112,7 +112,8 @@ export class Coordinator {
    */
   name(used: readonly string[], plan: Plan): Naming | Promise<Naming> {
     const { key, deadlineMs, stop } = plan;
-    // An idempotency key is a write to the last of all databases. That one also decides for a run that uses only services.
+    // The last configured database stores the idempotency keys, so it decides a run that has a key or uses only
+    // services.
     const decider = (key === "" ? used.at(-1) : undefined) ?? this.keys.name;
     const known = this.directory.known(decider);
     if (known !== undefined) return { id: newTxId(known.ledger, Date.now() + deadlineMs - performance.now()), decider };

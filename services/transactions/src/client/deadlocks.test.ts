@@ -5,9 +5,9 @@ import { test, type TestContext } from "node:test";
 
 import type { DatabaseBranch, WaitReader } from "../participants/database-branch.ts";
 import { collecting } from "../services.fixture.ts";
-import { Deadlocks } from "./deadlocks.ts";
+import { DeadlockDetector } from "./deadlocks.ts";
 
-/** Stored samples of version 1, which other versions of Quorate write and look for. */
+/** Stored samples of version 1, which other versions of Quorate write and detect for. */
 const OWN_NOTE = "quorate ledger00b waits at ledger00a:1;";
 const OTHER_NOTE = "quorate ledger00a waits at ledger00b:4;";
 
@@ -36,7 +36,7 @@ function deadlock(t: TestContext, otherNote: string) {
     },
     mayBeWaiting: () => assert.fail(),
   });
-  const deadlocks = new Deadlocks(
+  const deadlocks = new DeadlockDetector(
     { names: ["a", "b"], ledgerOf: (name) => `ledger00${name}`, readerOf },
     collecting([]),
   );
@@ -44,29 +44,29 @@ function deadlock(t: TestContext, otherNote: string) {
   const slow = { participant: "a", session: async () => "1" } as DatabaseBranch;
   const idle = { participant: "b", note: async (notes) => (state.notes = notes) } as DatabaseBranch;
   t.after(deadlocks.watch({ slow: [slow], idle: [idle], interrupt: (error) => state.errors.push(error) }));
-  return { state, look: () => deadlocks["look"]() };
+  return { state, detect: () => deadlocks["detect"]() };
 }
 
 test("a cycle fails its victim once two successive readings have shown it", async (t) => {
-  const { state, look } = deadlock(t, OTHER_NOTE);
-  await look();
+  const { state, detect } = deadlock(t, OTHER_NOTE);
+  await detect();
   assert.deepEqual([state.notes, state.errors], [[OWN_NOTE], []]);
-  await look();
+  await detect();
   assert.match(state.errors.join(), /waiting at a in a deadlock across databases/);
 });
 
 test("a cycle that only every second reading shows fails nobody", async (t) => {
-  const { state, look } = deadlock(t, OTHER_NOTE);
+  const { state, detect } = deadlock(t, OTHER_NOTE);
   for (const isWaiting of [true, false, true, false]) {
     state.isWaiting = isWaiting;
-    await look();
+    await detect();
   }
   assert.deepEqual(state.errors, []);
 });
 
 test("a note of a later form is not taken for one of ours", async (t) => {
-  const { state, look } = deadlock(t, OTHER_NOTE.replace("quorate", "quorate2"));
-  await look();
-  await look();
+  const { state, detect } = deadlock(t, OTHER_NOTE.replace("quorate", "quorate2"));
+  await detect();
+  await detect();
   assert.deepEqual(state.errors, []);
 });

@@ -14,13 +14,13 @@ import { detached } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
 import type { DatabaseBranch, LockWaits, WaitReader } from "../participants/database-branch.ts";
-import { Roster } from "../roster.ts";
+import { ActiveList } from "../active-list.ts";
 import { within } from "../time.ts";
 import { Deadlock } from "./aborted.ts";
 import { type Edge, WaitGraph } from "./wait-graph.ts";
 
 const INTERVAL_MS = 200;
-/** A reading goes on without a database that takes longer than this. */
+/** A reading of the wait graph skips any database that takes longer than this to answer. */
 const READ_MS = 3000;
 
 /** An attempt that uses several databases. */
@@ -46,15 +46,15 @@ interface Suspect {
   readonly session: string;
 }
 
-export class Deadlocks {
+export class DeadlockDetector {
   private readonly databases: Databases;
   private readonly logger: Log;
-  private readonly attempts = new Roster<Watched>();
-  /** The databases that have not answered a question yet. They get no further one. */
+  private readonly attempts = new ActiveList<Watched>();
+  /** The databases with an unanswered query. They get no further query until they have answered. */
   private readonly busy = new Set<string>();
   private readonly warned = new Set<string>();
   private previous = new WaitGraph();
-  private isLooking = false;
+  private isDetecting = false;
 
   constructor(databases: Databases, logger: Log) {
     this.databases = databases;
@@ -63,20 +63,20 @@ export class Deadlocks {
 
   /** Watches an attempt until the returned function is called. */
   watch(attempt: Watched): () => void {
-    if (!this.isLooking) detached(() => this.lookLater());
+    if (!this.isDetecting) detached(() => this.scheduleDetection());
     return this.attempts.add(attempt);
   }
 
-  private lookLater(): void {
-    this.isLooking = true;
+  private scheduleDetection(): void {
+    this.isDetecting = true;
     const goOn = (): void => {
-      this.isLooking = false;
-      if (this.attempts.values.length > 0) this.lookLater();
+      this.isDetecting = false;
+      if (this.attempts.values.length > 0) this.scheduleDetection();
     };
-    setTimeout(() => void this.look().then(goOn, goOn), INTERVAL_MS).unref();
+    setTimeout(() => void this.detect().then(goOn, goOn), INTERVAL_MS).unref();
   }
 
-  private async look(): Promise<void> {
+  private async detect(): Promise<void> {
     const suspects = await this.suspects();
     if (suspects.length === 0) return void (this.previous = new WaitGraph());
     const { graph, hidden } = await this.read(suspects);
@@ -100,7 +100,7 @@ export class Deadlocks {
     return (await Promise.all(named)).flat();
   }
 
-  /** Reads who waits for whom. The suspects that turn out to wait for a lock leave their notes before those are read. */
+  /** Reads who waits for whom. Suspects that are waiting for a lock first write their notes, so the graph has them. */
   private async read(suspects: readonly Suspect[]): Promise<{ graph: WaitGraph; hidden: readonly Edge[] }> {
     const all = await this.askAll(async (name, reader) => [this.named(name, await reader.lockWaits())]);
     const [locks, hidden] = [all.flatMap((each) => each.locks), all.flatMap((each) => each.hidden)];

@@ -11,7 +11,7 @@ import type { Connections } from "../participants/directory.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** Number of expired keys that one statement deletes. */
-const SWEPT = 1000;
+const SWEEP_BATCH = 1000;
 const SWEEP_MS = 60_000;
 
 interface Database {
@@ -58,8 +58,8 @@ export class KeyTable {
 
   private async sweep(database: Database): Promise<void> {
     const keys = `${database.schema}.keys`;
-    const expired = `SELECT digest FROM ${keys} WHERE at < current_timestamp - INTERVAL '1' DAY LIMIT ${SWEPT}`;
-    for (let count = SWEPT; count === SWEPT;) {
+    const expired = `SELECT digest FROM ${keys} WHERE at < current_timestamp - INTERVAL '1' DAY LIMIT ${SWEEP_BATCH}`;
+    for (let count = SWEEP_BATCH; count === SWEEP_BATCH;) {
       this.sweepMs = performance.now() + SWEEP_MS;
       const old = (await database.rows(expired)).map((row) => `'${String(row["digest"])}'`);
       count = old.length;

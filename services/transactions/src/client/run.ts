@@ -328,13 +328,13 @@ export class Run<T> {
   private mayRetry(error: unknown, progress: Progress): boolean {
     const { tx } = progress;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
-    const isPassing =
+    const isTransient =
       error !== tx?.thrown && (error instanceof LostCommit || error instanceof Deadlock || isTemporary(error));
-    if (tx === undefined) return isPassing;
-    // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
+    if (tx === undefined) return isTransient;
+    // Recovery may mistake a paused client for a dead one, so retry once. A second refusal suggests a wrong clock.
     if (error !== tx.thrown && wasRefused(error)) return ++this.refusals === 1;
     const wasReplaced = this.context.coordinator.forgetAfter(error, failedAt(error, progress));
-    return isPassing || wasReplaced || tx.failedAt !== undefined;
+    return isTransient || wasReplaced || tx.failedAt !== undefined;
   }
 
   private finalError(error: unknown, progress: Progress): unknown {

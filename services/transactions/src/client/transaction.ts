@@ -18,7 +18,7 @@ import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.t
 import { type Deferred, deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
-import type { Deadlocks } from "./deadlocks.ts";
+import type { DeadlockDetector } from "./deadlocks.ts";
 import { Waits } from "./waits.ts";
 
 type JobOrm = Job<unknown>["orms"][number];
@@ -98,7 +98,7 @@ export interface AttemptOptions extends Naming {
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly contender: Contender;
-  readonly deadlocks: Deadlocks;
+  readonly deadlocks: DeadlockDetector;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
   /** Logs the error of an ORM's own after-commit hook. */
@@ -106,7 +106,7 @@ export interface AttemptOptions extends Naming {
 }
 
 /**
- * How long an attempt that gives way in a deadlock lets its statement run. The statement only waits for a lock, which the
+ * How long an attempt that yields in a deadlock lets its statement run. The statement only waits for a lock, which the
  * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation needs a further connection.
  */
 const YIELD_MS = 1000;
@@ -198,7 +198,7 @@ export class Transaction<T = unknown> {
     for (const { name, adapter } of this.job.orms) {
       const database = await this.participant(name, "postgres", "mariadb");
       try {
-        this.enlistments.push(new Enlistment(this, database, adapter, await adapter.lender()));
+        this.enlistments.push(new Enlistment(this, database, adapter, await adapter.pool()));
       } catch (error) {
         throw (this.thrown = error);
       }
@@ -260,7 +260,7 @@ export class Transaction<T = unknown> {
   abort(error: unknown): void {
     this.hasAborted = true;
     this.endWork();
-    for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.patienceMs = YIELD_MS;
+    for (const { branch } of this.enlistments) if (branch && error instanceof Yielded) branch.cancelAfterMs = YIELD_MS;
     for (const enlistment of this.enlistments) {
       // The ORM may refuse the function's remaining statements itself, so that the enlistment never sees them.
       enlistment.isCutShort ||= this.isWorking;

@@ -19,7 +19,7 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 import type { Adapter, OrmName } from "../enlist/orm.ts";
 import { captureContext, scopes } from "../enlist/pools.ts";
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
-import { Roster } from "../roster.ts";
+import { ActiveList } from "../active-list.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
@@ -84,7 +84,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
   private readonly isStrict: boolean;
   private readonly mayRepeat: boolean;
   /** The calls in progress, which `close` waits for, each with the object that stops it. */
-  private readonly calls = new Roster<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
+  private readonly calls = new ActiveList<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
   private readonly timers = new ExpiringTimers();
   private readonly context: RunContext;
   private closing: Promise<void> | undefined;

@@ -17,7 +17,7 @@ export class WaitGraph {
     this.successors = successorsOf([...locks, ...notes]);
   }
 
-  /** Returns the graph of the edges that both have. */
+  /** Returns the graph of the edges that this graph and the other one both have. */
   intersect(other: WaitGraph): WaitGraph {
     const common = (own: readonly Edge[], others: readonly Edge[]) => {
       const known = new Set(others.map(String));

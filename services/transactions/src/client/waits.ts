@@ -21,7 +21,7 @@ import { LABEL, labelOf } from "../participants/labels.ts";
 import { Yielded } from "../participants/temporary.ts";
 import { within } from "../time.ts";
 import type { Contender } from "./contender.ts";
-import type { Deadlocks, Watched } from "./deadlocks.ts";
+import type { DeadlockDetector, Watched } from "./deadlocks.ts";
 
 /**
  * How long an attempt waits before it suspects a deadlock. After `probeMs` of waiting for a statement, it checks
@@ -30,9 +30,9 @@ import type { Deadlocks, Watched } from "./deadlocks.ts";
  *
  * Deadlocks tend to come in series, so the shorter times apply if there has just been one.
  */
-const PATIENCE = { usual: { probeMs: 20, answerMs: 1000 }, afterYield: { probeMs: 2, answerMs: 100 } } as const;
+const PROBE_TIMES = { usual: { probeMs: 20, answerMs: 1000 }, afterYield: { probeMs: 2, answerMs: 100 } } as const;
 /**
- * After a transaction has rolled back to break a deadlock, the client uses the shorter times in `PATIENCE.afterYield`
+ * After a transaction has rolled back to break a deadlock, the client uses the shorter times in `PROBE_TIMES.afterYield`
  * for this long.
  */
 const AFTER_YIELD_MS = 2000;
@@ -61,7 +61,7 @@ export class Waits implements Watched {
   readonly label: string;
   readonly interrupt: (reason: unknown) => void;
   private readonly run: Contender;
-  private readonly deadlocks: Deadlocks | false;
+  private readonly deadlocks: DeadlockDetector | false;
   private unwatch: (() => void) | undefined;
   /** When the attempt has sent its first statement. */
   private sinceMs = 0;
@@ -73,7 +73,7 @@ export class Waits implements Watched {
    * @param interrupt - Is called when the attempt must roll back to break a deadlock.
    * @param deadlocks - False for an attempt with only one database, which finds its deadlocks by itself.
    */
-  constructor(run: Contender, mayRepeat: boolean, interrupt: Waits["interrupt"], deadlocks: Deadlocks | false) {
+  constructor(run: Contender, mayRepeat: boolean, interrupt: Waits["interrupt"], deadlocks: DeadlockDetector | false) {
     this.run = run;
     this.label = mayRepeat && deadlocks ? labelOf(run.timestamp, ++run.attempts) : "";
     this.interrupt = interrupt;
@@ -99,7 +99,7 @@ export class Waits implements Watched {
       database,
       sinceMs,
       statements: 0,
-      stop: this.label ? repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait)) : undefined,
+      stop: this.label ? repeatWithBackoff(this.probeTimes.probeMs, () => this.probeIdleBranches(wait)) : undefined,
     };
     wait.statements++;
     this.used.set(branch, wait);
@@ -120,9 +120,9 @@ export class Waits implements Watched {
     this.unwatch = undefined;
   }
 
-  private get patience(): (typeof PATIENCE)[keyof typeof PATIENCE] {
+  private get probeTimes(): (typeof PROBE_TIMES)[keyof typeof PROBE_TIMES] {
     const isRecent = performance.now() < this.run.contention.yieldedMs + AFTER_YIELD_MS;
-    return isRecent ? PATIENCE.afterYield : PATIENCE.usual;
+    return isRecent ? PROBE_TIMES.afterYield : PROBE_TIMES.usual;
   }
 
   private probeIdleBranches(wait: Wait): void {
@@ -144,7 +144,7 @@ export class Waits implements Watched {
     });
     const older = blocked.filter(({ text }) => (LABEL.exec(text)?.[1] ?? timestamp) < timestamp && !guesses.has(text));
     if (older.length === 0 || isOver()) return;
-    const answer = within(performance.now() + this.patience.answerMs, database.waits.mayBeWaiting(this.label));
+    const answer = within(performance.now() + this.probeTimes.answerMs, database.waits.mayBeWaiting(this.label));
     if (!(await answer.catch(() => true)) || isOver()) return;
     for (const { text, isCertain } of older) if (!isCertain) guesses.add(text);
     contention.yieldedMs = performance.now();

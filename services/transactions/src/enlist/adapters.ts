@@ -7,7 +7,7 @@ import { MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 import { checkOptionNames } from "@quorate/kernel";
 
 import { type Open, Orm, type Work } from "./orm.ts";
-import { driverLender, ormLender } from "./pools.ts";
+import { wrapDriverPool, wrapOrmPool } from "./pools.ts";
 
 type DriverPool = { readonly connect: unknown; readonly totalCount: number } | { readonly getConnection: unknown };
 
@@ -133,9 +133,9 @@ export function fromPrisma<Handle, Options>(
   db: { $transaction: Open<Handle, Options> } | { transaction: Open<Handle, Options> },
   pool: DriverPool,
 ): Orm<Handle, Options> {
-  const lender = driverLender("fromPrisma", pool);
+  const wrapped = wrapDriverPool("fromPrisma", pool);
   if (!("$transaction" in db))
-    return new Orm({ lender: () => lender, open: db.transaction.bind(db), needsRealConnection: true });
+    return new Orm({ pool: () => wrapped, open: db.transaction.bind(db), needsRealConnection: true });
   // Prisma 7's few seconds would also have to cover the waits for the other databases' connections.
   const patient = { maxWait: 2 * MAX_TIMEOUT_MS, timeout: 2 * MAX_TIMEOUT_MS };
   return onPool("fromPrisma", pool, (work, options) => db.$transaction(work, Object.assign({}, patient, options)));
@@ -149,10 +149,10 @@ export function fromPrisma<Handle, Options>(
  */
 export function fromTypeOrm<Handle, Level>(dataSource: TypeOrmSource<Handle, Level>): Orm<Handle, Level> {
   return new Orm({
-    lender() {
+    pool() {
       const pool = ["master", "poolCluster", "pool"].map((name) => member(dataSource.driver, name)).find(Boolean);
       if (pool === undefined) throw new TypeError("fromTypeOrm needs a DataSource that is initialized");
-      return driverLender("fromTypeOrm", pool);
+      return wrapDriverPool("fromTypeOrm", pool);
     },
     open: (work, level) => (level ? dataSource.transaction(level, work) : dataSource.transaction(work)),
   });
@@ -169,9 +169,9 @@ export function fromKnex<Handle, Options>(knex: {
   transaction: Open<Handle, Options>;
 }): Orm<Handle, Options> {
   if (member(knex, "isTransaction")) throw new TypeError("fromKnex needs Knex itself, and not one of its transactions");
-  const lender = ormLender("fromKnex", knex.client, "acquireConnection", "releaseConnection");
+  const wrapped = wrapOrmPool("fromKnex", knex.client, "acquireConnection", "releaseConnection");
   // Knex writes into its options, so it gets a copy.
-  return new Orm({ lender: () => lender, open: (work, options) => knex.transaction(work, options && { ...options }) });
+  return new Orm({ pool: () => wrapped, open: (work, options) => knex.transaction(work, options && { ...options }) });
 }
 
 /**
@@ -183,9 +183,9 @@ export function fromKnex<Handle, Options>(knex: {
  */
 export function fromSequelize<Handle, Options>(sequelize: SequelizeInstance<Handle, Options>): Orm<Handle, Options> {
   const { connectionManager: manager } = sequelize;
-  const lender = ormLender("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
+  const wrapped = wrapOrmPool("fromSequelize", manager, "getConnection", "releaseConnection", "destroyConnection");
   return new Orm({
-    lender: () => lender,
+    pool: () => wrapped,
     open: (work, options) => sequelize.transaction({ ...options }, work),
     isAmbient: member(sequelize.constructor, "_cls") !== undefined,
     votesEarly: true,
@@ -203,14 +203,14 @@ export function fromMikroOrm<Manager extends MikroManager>(
   pool?: DriverPool,
 ): Orm<Manager, Parameters<Manager["transactional"]>[1]> {
   return new Orm({
-    lender: async () => driverLender("fromMikroOrm", pool ?? (await orm.em.getConnection("write").getNativeClient())),
+    pool: async () => wrapDriverPool("fromMikroOrm", pool ?? (await orm.em.getConnection("write").getNativeClient())),
     open(work, options) {
       const flushedWork = async (fork: Manager): Promise<void> => {
         await work(fork);
         // The run has flushed. Skip the flush that follows, whose hooks would be outside the other databases' transactions.
         fork.flush = async () => void Reflect.deleteProperty(fork, "flush");
       };
-      // Within another transaction, MikroORM would only set a savepoint. Its REQUIRES_NEW is no cure, because that
+      // Within another transaction, MikroORM would only set a savepoint. Its REQUIRES_NEW does not help, because that
       // suspends the other transaction, which may belong to a request that is still running.
       const em = orm.em.isInTransaction() ? orm.em.fork() : orm.em;
       // The cast is safe because a fork has its parent's type.
@@ -238,8 +238,8 @@ export function fromMikroOrm<Manager extends MikroManager>(
 }
 
 function onPool<Handle, Options>(caller: string, pool: unknown, open: Open<Handle, Options>): Orm<Handle, Options> {
-  const lender = driverLender(caller, pool);
-  return new Orm({ lender: () => lender, open });
+  const wrapped = wrapDriverPool(caller, pool);
+  return new Orm({ pool: () => wrapped, open });
 }
 
 /** Begins a transaction on a plain driver's connection, calls the work, and then commits or rolls back, as an ORM would. */

@@ -15,9 +15,9 @@ import type { Database, DatabaseBranch } from "../participants/database-branch.t
 import { type Callback, Link } from "../participants/link.ts";
 import { type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { type Deferred, deferred } from "../tasks.ts";
-import { Lease, type LeaseHolder, type Route } from "./lease.ts";
+import { ConnectionWrapper, type Route, type WrapperOwner } from "./connection-wrapper.ts";
 import type { Adapter } from "./orm.ts";
-import { type Lender, scopes } from "./pools.ts";
+import { scopes, type WrappedPool } from "./pools.ts";
 
 const BEGIN = /^\s*(BEGIN|START TRANSACTION)\b/i;
 /** Matches a plain `COMMIT` or `ROLLBACK`. A tracer may have appended a comment. */
@@ -41,9 +41,9 @@ interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver" |
   interrupt(reason: unknown): void;
 }
 
-export class Enlistment implements LeaseHolder {
+export class Enlistment implements WrapperOwner {
   readonly name: string;
-  readonly lender: Lender;
+  readonly pool: WrappedPool;
   /** This database's branch of the transaction. It exists once the ORM has sent its `BEGIN`. */
   branch: DatabaseBranch | undefined;
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
@@ -61,20 +61,20 @@ export class Enlistment implements LeaseHolder {
   private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
-  /** The lease on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
-  private leased: Lease | undefined;
+  /** The wrapper on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
+  private wrapper: ConnectionWrapper | undefined;
   /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
   private isAnswered = false;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
   private onVote: (() => void) | undefined;
 
-  constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, lender: Lender) {
+  constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, pool: WrappedPool) {
     this.name = database.name;
     this.tx = tx;
     this.database = database;
     this.adapter = adapter;
-    this.lender = lender;
+    this.pool = pool;
   }
 
   /** Opens the ORM's transaction, and calls `onOpen` within it. It stays open until the application's function has ended. */
@@ -94,42 +94,42 @@ export class Enlistment implements LeaseHolder {
   }
 
   /** Whether a connection that this pool lends now may become the branch's. */
-  isWaitingFor(pool: Lender): boolean {
-    return pool === this.lender && this.leased === undefined;
+  isWaitingFor(pool: WrappedPool): boolean {
+    return pool === this.pool && this.wrapper === undefined;
   }
 
-  /** Puts a connection behind a lease, once it is known to lead to the participant's database. */
-  async lease(taken: Promise<unknown>, giveBack: (real: unknown) => unknown): Promise<unknown> {
-    let lease: Lease | undefined;
+  /** Puts a connection behind a wrapper, once it is known to lead to the participant's database. */
+  async wrap(taken: Promise<unknown>, giveBack: (real: unknown) => unknown): Promise<unknown> {
+    let wrapper: ConnectionWrapper | undefined;
     try {
-      lease = new Lease(new Link(await taken), this, giveBack, this.adapter.needsRealConnection);
+      wrapper = new ConnectionWrapper(new Link(await taken), this, giveBack, this.adapter.needsRealConnection);
       this.isBeginning = true;
       // The check must precede the ORM's statements, because in MySQL a query would use up a `SET TRANSACTION`.
-      if (!this.tx.isClosed) await this.database.admit(lease.link, this.tx.limits.idleMs);
-      return lease.connection;
+      if (!this.tx.isClosed) await this.database.admit(wrapper.link, this.tx.limits.idleMs);
+      return wrapper.connection;
     } catch (error) {
-      lease?.link.destroy();
-      // Without a lease, either the pool has failed or the connection is one of an unknown driver.
-      if (lease === undefined) taken.then(giveBack).catch(() => {});
-      else lease.release();
+      wrapper?.link.destroy();
+      // Without a wrapper, either the pool has failed or the connection is one of an unknown driver.
+      if (wrapper === undefined) taken.then(giveBack).catch(() => {});
+      else wrapper.release();
       throw this.failWith(error);
     }
   }
 
-  route(lease: Lease, sql: string, isStream: boolean): Route {
+  route(wrapper: ConnectionWrapper, sql: string, isStream: boolean): Route {
     const { tx, branch } = this;
-    if (lease !== this.leased || branch === undefined) {
+    if (wrapper !== this.wrapper || branch === undefined) {
       // If the attempt has failed while it waited for the pool, the ORM gets an ordinary transaction to roll back.
-      const begins = this.leased === undefined && !tx.isClosed && BEGIN.test(sql);
-      if (begins) return { type: "answered", answer: this.begin(lease, sql) };
+      const begins = this.wrapper === undefined && !tx.isClosed && BEGIN.test(sql);
+      if (begins) return { type: "answered", answer: this.begin(wrapper, sql) };
       return isStream ? PLAIN : { type: "watched", label: "", onEnd: (error) => error && this.onError(error) };
     }
     // The ORM's hooks may use the connection after the transaction. What is left of the application's function may not.
     const isFromOrm = scopes.getStore()?.enlistment === this;
-    if (this.isAnswered && isFromOrm && !lease.isReleased && branch.isReusable) return PLAIN;
+    if (this.isAnswered && isFromOrm && !wrapper.isReleased && branch.isReusable) return PLAIN;
     const end = END.exec(sql);
     if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isFromOrm) };
-    const error = this.state !== "active" || tx.isClosed || lease.isReleased ? ended() : branch.objectionTo(sql);
+    const error = this.state !== "active" || tx.isClosed || wrapper.isReleased ? ended() : branch.checkStatement(sql);
     if (error === undefined) return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream) };
     this.isCutShort = true;
     return { type: "refused", error };
@@ -139,10 +139,10 @@ export class Enlistment implements LeaseHolder {
     if (!this.tx.isClosed) this.tx.noteFailure(this.name, error, 0);
   }
 
-  onRelease(lease: Lease): void {
+  onRelease(wrapper: ConnectionWrapper): void {
     // An ORM with a timeout of its own releases its connection while the function is still running.
     const isClean = this.branch?.isReusable && !this.isCutShort && !this.tx.isWorking;
-    if (lease === this.leased && !isClean) lease.link.destroy();
+    if (wrapper === this.wrapper && !isClean) wrapper.link.destroy();
   }
 
   /** Is called when the application's function or a before-commit hook uses the pool and not its handle. Returns an error if it must not. */
@@ -174,12 +174,12 @@ export class Enlistment implements LeaseHolder {
       tx.onThrown(error);
     }
     // Some ORMs keep their connection for ever if `BEGIN` or one of their hooks fails.
-    this.leased?.release();
+    this.wrapper?.release();
   }
 
-  private async begin(lease: Lease, sql: string): Promise<void> {
-    this.leased = lease;
-    this.branch = this.tx.addBranch(this.database, lease.link);
+  private async begin(wrapper: ConnectionWrapper, sql: string): Promise<void> {
+    this.wrapper = wrapper;
+    this.branch = this.tx.addBranch(this.database, wrapper.link);
     try {
       await this.branch.begin(sql);
       this.isBeginning = false;
@@ -204,7 +204,7 @@ export class Enlistment implements LeaseHolder {
   private vote(): Promise<void> {
     const { tx } = this;
     if (this.state === "voted") return tx.decided.promise;
-    const isLost = this.leased?.isReleased === true;
+    const isLost = this.wrapper?.isReleased === true;
     if (!this.isEnding || isLost) throw this.failWith(ENDED_EARLY);
     if (this.queries > 0) throw this.failWith("the function has returned before its query has ended: await each query");
     this.state = "voted";

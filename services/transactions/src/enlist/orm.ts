@@ -1,6 +1,6 @@
 /** What `run` needs to know about an ORM, and the types that follow from it. */
 
-import type { Lender } from "./pools.ts";
+import type { WrappedPool } from "./pools.ts";
 
 /** Opens a transaction, calls `work` with its handle, and commits when that resolves or rolls back when it rejects. */
 export type Open<Handle, Options> = (work: Work<Handle>, options?: Options) => PromiseLike<unknown>;
@@ -9,7 +9,7 @@ export type Work<Handle> = (handle: Handle) => Promise<void>;
 /** @internal */
 export interface Adapter<Handle, Options> {
   /** Finds the ORM's pool. Each attempt asks again, because an ORM may create its pool late, or replace it. */
-  lender(): Lender | Promise<Lender>;
+  pool(): WrappedPool | Promise<WrappedPool>;
   readonly open: Open<Handle, Options>;
   /** Writes the changes that the ORM has kept in memory. */
   readonly flush?: (handle: unknown) => Promise<void>;
@@ -22,7 +22,7 @@ export interface Adapter<Handle, Options> {
   /** Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that failed. */
   readonly votesEarly?: boolean;
   /**
-   * Whether the lease must replace methods of the real connection, for an ORM that evicts any object which the pool's events
+   * Whether the wrapper must replace methods of the real connection, for an ORM that evicts any object which the pool's events
    * have not shown to it. Such an ORM must itself refuse the queries of a handle whose connection it has released.
    */
   readonly needsRealConnection?: boolean;

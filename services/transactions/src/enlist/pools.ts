@@ -1,6 +1,6 @@
 /**
  * Wraps the method with which the application's pool lends a connection. While `run` opens an ORM's transaction, that ORM
- * gets its connection behind a lease. Every other caller gets the plain connection.
+ * gets its connection behind a wrapper. Every other caller gets the plain connection.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -9,16 +9,16 @@ import type { EventEmitter } from "node:events";
 type Method = (...args: unknown[]) => unknown;
 
 /** A pool whose methods we have wrapped. */
-export type Lender = Record<string, Method>;
+export type WrappedPool = Record<string, Method>;
 
 /** Tells a pool on whose behalf it is called. */
 interface Scope {
-  readonly tx: { readonly enlistments: readonly { readonly lender: Lender; onBypass(): Error | undefined }[] };
+  readonly tx: { readonly enlistments: readonly { readonly pool: WrappedPool; onBypass(): Error | undefined }[] };
   /** Is set for the code of an ORM's transaction function and its hooks, but not for the application's function. */
   readonly enlistment?: {
     readonly isEnding: boolean;
-    isWaitingFor(pool: Lender): boolean;
-    lease(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
+    isWaitingFor(pool: WrappedPool): boolean;
+    wrap(taken: Promise<unknown>, giveBack: Method): Promise<unknown>;
   };
 }
 
@@ -40,8 +40,8 @@ export function captureContext(): <T>(work: () => Promise<T>) => Promise<T> {
   return (work) => new Promise((resolve) => (calls.push(() => resolve(work())), wake()));
 }
 
-/** A leased connection has a method under this key, which ends the lease and passes the real connection to its argument. */
-export const END_LEASE: unique symbol = Symbol("end lease");
+/** A wrapped connection has a method under this key, which releases the wrapper and passes the real connection to its argument. */
+export const UNWRAP: unique symbol = Symbol("unwrap");
 
 const wrapped = new WeakSet<object>();
 
@@ -49,9 +49,9 @@ const wrapped = new WeakSet<object>();
  * Wraps a pool of `pg`, `mysql2` or `mariadb`, whose connections have a `release` method.
  * @throws TypeError for anything else
  */
-export function driverLender(caller: string, given: unknown): Lender {
+export function wrapDriverPool(caller: string, given: unknown): WrappedPool {
   // A pool of `mysql2/promise` passes all calls on to one with callbacks.
-  const pool: Lender = Object(given).pool?.promise ? Object(given).pool : Object(given);
+  const pool: WrappedPool = Object(given).pool?.promise ? Object(given).pool : Object(given);
   if (wrapped.has(pool)) return pool;
   wrapTaking(caller, pool, "totalCount" in pool ? "connect" : "getConnection");
   // The single queries of a `mariadb` pool do not go through `getConnection`.
@@ -70,15 +70,15 @@ export function driverLender(caller: string, given: unknown): Lender {
  * @param returns - The methods that take a connection back. The first one is for a normal release.
  * @throws TypeError if the pool lacks the method `take`
  */
-export function ormLender(caller: string, given: unknown, take: string, ...returns: readonly string[]): Lender {
-  const pool: Lender = Object(given);
+export function wrapOrmPool(caller: string, given: unknown, take: string, ...returns: readonly string[]): WrappedPool {
+  const pool: WrappedPool = Object(given);
   if (wrapped.has(pool)) return pool;
   wrapTaking(caller, pool, take, (real) => pool[returns[0]!]!(real));
   for (const name of returns) {
     const original = pool[name]!;
     pool[name] = function (connection) {
-      const endLease: Method | undefined = Object(connection)[END_LEASE];
-      return endLease ? Promise.resolve(endLease(original.bind(this))) : original.call(this, connection);
+      const unwrap: Method | undefined = Object(connection)[UNWRAP];
+      return unwrap ? Promise.resolve(unwrap(original.bind(this))) : original.call(this, connection);
     };
   }
   return pool;
@@ -86,7 +86,7 @@ export function ormLender(caller: string, given: unknown, take: string, ...retur
 
 function wrapTaking(
   caller: string,
-  pool: Lender,
+  pool: WrappedPool,
   take: string,
   release: Method = (real) => Object(real).release(),
 ): void {
@@ -112,14 +112,14 @@ function wrapTaking(
       else if (callback === undefined && take !== "connect") resolve(call(...args));
       else call(...args, (error: unknown, real: EventEmitter) => (error ? reject(error) : resolve(guarded(real))));
     });
-    const leased = refusal === undefined ? enlistment!.lease(taken, release) : taken;
-    if (callback === undefined) return leased;
+    const result = refusal === undefined ? enlistment!.wrap(taken, release) : taken;
+    if (callback === undefined) return result;
     // oxlint-disable-next-line promise/no-callback-in-promise -- The caller uses the driver's callbacks.
-    return void leased.then((connection) => callback(null, connection, Object(connection).release), callback);
+    return void result.then((connection) => callback(null, connection, Object(connection).release), callback);
   };
 }
 
-/** Keeps an error that `pg` receives together with the login from ending the process before the lease can listen. */
+/** Keeps an error that `pg` receives together with the login from ending the process before the wrapper can listen. */
 function guarded(real: EventEmitter): EventEmitter {
   queueMicrotask(() => real.off("error", ignore));
   return real.on("error", ignore);
@@ -128,7 +128,7 @@ function guarded(real: EventEmitter): EventEmitter {
 function ignore(): void {}
 
 /** Returns the error for a query of the function or of a before-commit hook that must not go past its handle. */
-function refusalOf(scope: Scope | undefined, pool: Lender): Error | undefined {
+function refusalOf(scope: Scope | undefined, pool: WrappedPool): Error | undefined {
   if (scope === undefined || scope.enlistment?.isEnding === false) return undefined;
-  return scope.tx.enlistments.find(({ lender }) => lender === pool)?.onBypass();
+  return scope.tx.enlistments.find((each) => each.pool === pool)?.onBypass();
 }

@@ -13,7 +13,7 @@ export interface Checked {
 /** Timeout of the check. It is longer than the connection timeout. */
 const CHECK_MS = 10_000;
 /** PostgreSQL's error codes when another process creates the same table at the same time, or uses one that needs an upgrade. */
-const CREATED: readonly string[] = ["23505", "42P07", "42710", "55P03"];
+const CREATION_RACES: readonly string[] = ["23505", "42P07", "42710", "55P03"];
 const ATTEMPTS = 10;
 
 /**
@@ -33,7 +33,7 @@ export async function checkParticipant(
       const identity = await participant.check();
       return { identity, warnings: (await participant.warnings?.(mayPrepare)) ?? [] };
     } catch (error) {
-      if (attempt === ATTEMPTS || !hasCause(error, ...CREATED)) throw error;
+      if (attempt === ATTEMPTS || !hasCause(error, ...CREATION_RACES)) throw error;
       return check(attempt + 1);
     }
   };

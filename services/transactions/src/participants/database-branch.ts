@@ -66,7 +66,7 @@ const READ_ONLY_SERVER = ["25006", "ER_OPTION_PREVENTS_STATEMENT"];
 export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptions> implements Branch {
   readonly link: Link;
   /** How long a rollback waits behind a running statement. Then it cancels that statement, which costs the connection. */
-  patienceMs = 100;
+  cancelAfterMs = 100;
   /** Whether the branch has ended, and has left nothing of its own on the connection. */
   isReusable = false;
   /** Whether one of the application's statements has ended the transaction, and so may have committed a part of the run. */
@@ -81,7 +81,7 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   protected isUsed = false;
   /** Why the branch can only be rolled back. */
   protected failure: Error | undefined;
-  /** Whether the connection seems to lead to a former primary. A new one may reach its successor. */
+  /** Whether the connection seems to lead to a former primary. A new connection may reach the current one. */
   private isStale = false;
   private settling: Promise<void> | undefined;
   private hasEnded = false;
@@ -99,7 +99,7 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   abstract begin(sql: string): Promise<void>;
 
   /** Is called before each of the application's statements. Returns an error if the statement must not be sent. */
-  abstract objectionTo(sql: string): Error | undefined;
+  abstract checkStatement(sql: string): Error | undefined;
 
   /** Is called after each of the application's statements. */
   onResult(error: unknown, _result?: unknown): void {
@@ -145,7 +145,7 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   }
 
   abandon(): void {
-    this.leave(false);
+    this.releaseLink(false);
   }
 
   protected abstract askVote(): Promise<Vote>;
@@ -160,14 +160,14 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   protected abstract cancel(): Promise<void>;
 
   /** Returns the connection for a further statement. After the end of the branch, that statement would commit alone. */
-  protected working(): Link {
+  protected activeLink(): Link {
     if (this.failure !== undefined) throw this.failure;
     if (this.settling !== undefined || this.hasEnded) throw this.error("the transaction has ended");
     return this.link;
   }
 
   /** Gives up the connection, and destroys it unless its state is known to be clean. */
-  protected leave(isClean: boolean): void {
+  protected releaseLink(isClean: boolean): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.isReusable = isClean && !this.isStale;
@@ -183,8 +183,8 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
     if (this.hasEnded) throw this.error("the transaction has ended");
     const mayCancel = this.link.isBusy && !this.isPrepared && outcome === "aborted";
     try {
-      await (mayCancel ? within(performance.now() + this.patienceMs, this.finish(outcome)) : this.finish(outcome));
-      this.leave(true);
+      await (mayCancel ? within(performance.now() + this.cancelAfterMs, this.finish(outcome)) : this.finish(outcome));
+      this.releaseLink(true);
     } catch (error) {
       if (mayCancel) await this.cancel().catch(() => {});
       this.abandon();

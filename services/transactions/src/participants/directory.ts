@@ -62,7 +62,7 @@ export function candidatesOf(
     }
     const type = typeOf(name, url);
     const isDatabase = type === "postgres" || type === "mariadb";
-    if (orm !== undefined && !(isDatabase && Object(orm).adapter?.lender)) {
+    if (orm !== undefined && !(isDatabase && Object(orm).adapter?.pool)) {
       throw new TypeError(
         `${name}: orm is for a database, and must come from a function such as fromDrizzle or fromPg`,
       );

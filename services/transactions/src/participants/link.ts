@@ -35,7 +35,7 @@ export class Link {
   readonly session: object;
   /** Is set by {@link destroy}, and resolves when the driver knows that the connection is gone. */
   closed: Promise<unknown> | undefined;
-  /** The driver's own `query`, since a lease may replace that of the connection. */
+  /** The driver's own `query`, since a wrapper may replace that of the connection. */
   private readonly query: DriverConnection["query"];
   private running = 0;
   /** Whether the driver has given up on a statement, as after its own timeout. The server may still be running it. */

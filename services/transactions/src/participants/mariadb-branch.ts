@@ -36,7 +36,7 @@ const DEADLOCKS = new Set([1213, 3058]);
 const NO_SAVEPOINT = 1305;
 const CHECK_SAVEPOINT = "RELEASE SAVEPOINT quorate_branch";
 /** Overrides the session's `completion_type`, with which an ordinary transaction's end may begin the next one. */
-const FOR_GOOD = "AND NO CHAIN NO RELEASE";
+const NO_CHAIN = "AND NO CHAIN NO RELEASE";
 /** The bit of the server's status that is set while a transaction is open. */
 const IN_TRANSACTION = 1;
 /** Each branch holds a user lock that is named after its session, so that others can wait for it. */
@@ -62,7 +62,9 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   private readonly xid = xid(this.options.tx, this.options.participant);
-  /** A transaction's name has the suffix of its deciding database everywhere but in that database. */
+  /**
+   * Whether this is the deciding branch. Only there does the transaction's name lack the deciding database's suffix.
+   */
   private readonly decides = parseTxId(this.options.tx)?.decider === undefined;
   /** Whether the savepoint of a deciding branch has yet to be checked. */
   private hasSavepoint = false;
@@ -94,14 +96,14 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const modes = [limits.level && `ISOLATION LEVEL ${limits.level}`, /READ (ONLY|WRITE)/i.exec(sql)?.[0]].filter(
       Boolean,
     );
-    if (modes.length > 0) await this.working().send(`SET TRANSACTION ${modes.join()}`);
+    if (modes.length > 0) await this.activeLink().send(`SET TRANSACTION ${modes.join()}`);
     const start = this.decides ? ["START TRANSACTION", "SAVEPOINT quorate_branch"] : [`XA START ${this.xid}`];
-    for (const request of this.together(set, ...start)) await this.working().send(request);
+    for (const request of this.together(set, ...start)) await this.activeLink().send(request);
     this.hasSavepoint = this.decides;
-    if (/CONSISTENT SNAPSHOT/i.test(sql)) await this.working().send(`SELECT 1 FROM ${schema}.identity`);
+    if (/CONSISTENT SNAPSHOT/i.test(sql)) await this.activeLink().send(`SELECT 1 FROM ${schema}.identity`);
   }
 
-  objectionTo(): Error | undefined {
+  checkStatement(): Error | undefined {
     this.isUsed = true;
     return this.failure;
   }
@@ -119,10 +121,12 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
-    return this.failure === undefined ? blockedStatements(() => this.working(), this.options.database) : [];
+    return this.failure === undefined ? blockedStatements(() => this.activeLink(), this.options.database) : [];
   }
 
-  /** The id at the login would be wrong behind a proxy, so we ask who holds our lock. */
+  /**
+   * Returns the session's id by asking who holds our user lock, because the id from the login is wrong behind a proxy.
+   */
   session(): Promise<string | undefined> {
     return (this.sessionId ??= this.options.waits.holdersOf([this.sessionLock]).then(
       ([held]) => held?.[0],
@@ -134,7 +138,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const { isMariaDb, schema } = this.options;
     const added = notes.filter((note) => !this.notes.includes(note));
     if (added.length === 0) return;
-    const link = this.working();
+    const link = this.activeLink();
     this.notes = [...this.notes, ...added];
     for (const note of added) this.restore += `, @quorate = RELEASE_LOCK('${note}')`;
     const take = link.send(`DO ${added.map((note) => `GET_LOCK('${note}', 0)`).join()}`);
@@ -148,7 +152,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const limit = this.options.isMariaDb ? 0.02 : 1;
     const waits = sessions.map((id) => `IF(GET_LOCK('quorate ${id}', ${limit}), RELEASE_LOCK('quorate ${id}'), 0)`);
     try {
-      await this.working().send(`SET @quorate = ${waits.join(" + ")}`);
+      await this.activeLink().send(`SET @quorate = ${waits.join(" + ")}`);
       return false;
     } catch (error) {
       this.onResult(error);
@@ -158,12 +162,12 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   write(sql: string): Promise<unknown> {
     this.hasWritten = this.isUsed = true;
-    return this.working().send(sql);
+    return this.activeLink().send(sql);
   }
 
   async claim(): Promise<void> {
     this.restore += `, @quorate = RELEASE_LOCK('${this.options.tx}')`;
-    await this.working().send(`DO GET_LOCK('${this.options.tx}', 0)`);
+    await this.activeLink().send(`DO GET_LOCK('${this.options.tx}', 0)`);
   }
 
   async prepare(): Promise<void> {
@@ -177,11 +181,11 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   }
 
   async commit(markers: readonly string[] = []): Promise<CommitAnswer> {
-    const link = this.working();
+    const link = this.activeLink();
     const mark = this.marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
     this.hasSavepoint = false;
     try {
-      await this.end(CHECK_SAVEPOINT, mark, `COMMIT ${FOR_GOOD}`);
+      await this.end(CHECK_SAVEPOINT, mark, `COMMIT ${NO_CHAIN}`);
     } catch (error) {
       if (Object(error).errno === NO_SAVEPOINT) throw this.onEarlyEnd();
       // Only the marker row can be a duplicate, and it is inserted before the `COMMIT`.
@@ -190,16 +194,16 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     }
     // This is a request of its own, so that its failure cannot be taken for that of the commit.
     await link.send(this.restore).then(
-      () => this.leave(true),
+      () => this.releaseLink(true),
       () => this.abandon(),
     );
     return "committed";
   }
 
-  /** Any statement may have written through a stored function, unless the branch is read-only, which an empty `DELETE` shows. */
+  /** Tests with an empty `DELETE` whether the branch is read-only. If not, any stored function may have written. */
   protected async askVote(): Promise<Vote> {
     try {
-      await this.working().send(`DELETE FROM ${this.options.schema}.branches WHERE branch IS NULL LIMIT 0`);
+      await this.activeLink().send(`DELETE FROM ${this.options.schema}.branches WHERE branch IS NULL LIMIT 0`);
       return this.isUsed ? "written" : "unwritten";
     } catch (error) {
       if (codeOf(error) === "ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION") return "unwritable";
@@ -232,7 +236,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     }
     // `XA END` fails if the server chose the branch as a deadlock victim. The branch then only needs its rollback.
     if (!this.decides) await link.send(`XA END ${this.xid}`).catch(() => {});
-    await link.send(this.decides ? `ROLLBACK ${FOR_GOOD}` : `XA ROLLBACK ${this.xid}`);
+    await link.send(this.decides ? `ROLLBACK ${NO_CHAIN}` : `XA ROLLBACK ${this.xid}`);
     await link.send(this.restore);
   }
 
@@ -255,7 +259,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   private async end(...statements: readonly string[]): Promise<void> {
     const { participant } = this.options;
     try {
-      for (const request of this.together(...statements)) await this.working().send(request);
+      for (const request of this.together(...statements)) await this.activeLink().send(request);
     } catch (error) {
       this.onResult(error);
       // Change only the message, because `commit` needs the error's code.

@@ -29,10 +29,10 @@ test("the driver mariadb, which keeps the server's status on its connection, rev
   const branch = new MariaDbBranch(options as never);
   await branch.begin("BEGIN");
   branch.onResult(null, {});
-  assert.equal(branch.objectionTo(), undefined);
+  assert.equal(branch.checkStatement(), undefined);
   info.status = 0;
   branch.onResult(null, {});
-  assert.match(String(branch.objectionTo()), /has ended the transaction/);
+  assert.match(String(branch.checkStatement()), /has ended the transaction/);
 });
 
 test("a commit stands even if the session's settings cannot be restored", async () => {

@@ -28,7 +28,7 @@ export class OldMarkers {
   }
 
   /** Returns some of the oldest transactions whose branches here have followed a decision to commit. */
-  async followers(ageMs: number): Promise<readonly TxId[]> {
+  async oldestFollowing(ageMs: number): Promise<readonly TxId[]> {
     const { participant, table } = this;
     const condition = `state = 'follows' AND branch LIKE ${table.literal(branchId("q.%", participant))}`;
     const branches: string[] = [];
@@ -40,7 +40,7 @@ export class OldMarkers {
   }
 
   /**
-   * Removes the marker rows of `txs`, and old decisions. A sweep passes each list from {@link followers}, and finally an
+   * Removes the marker rows of `txs`, and old decisions. A sweep passes each list from {@link oldestFollowing}, and finally an
    * empty one. Until then, only the decisions up to the last of `txs` are removed, so that no row is read again and again.
    */
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {

@@ -20,7 +20,7 @@ const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'writ
  * Ends the application's part of the transaction. Its deferred triggers fire first, so that they still see its role. Our
  * tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
  */
-const TAKE_OVER = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
+const END_USER_WORK = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
 /** The statement that makes the commit wait for the disk, even if the session has turned `synchronous_commit` off. */
 const DURABLE =
   "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
@@ -65,7 +65,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     if (hasUserTimeout) first.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
     if (level !== undefined) first.push(`SET TRANSACTION ISOLATION LEVEL ${level}; SHOW role`);
     const request = `${isPooled ? ASK_PID : ""}${sql}\n; ${first.join("; ")}`;
-    const shown = (await this.working().rows(request)).map((row) => row[0]!);
+    const shown = (await this.activeLink().rows(request)).map((row) => row[0]!);
     if (isPooled) this.pid = shown.shift()!;
     const second =
       level === undefined ? [] : [AS_LOGIN, TAKE_TICKET, `SET LOCAL role = ${pg.escapeLiteral(shown[2]!)}`];
@@ -73,10 +73,10 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     for (const [index, [name, ms]] of timeouts.entries()) {
       if (timeoutMsOf(shown[index]!) < ms) second.push(`SET LOCAL ${name} = '${shown[index]}'`);
     }
-    if (second.length > 0) await this.working().send(second.join("; "));
+    if (second.length > 0) await this.activeLink().send(second.join("; "));
   }
 
-  objectionTo(sql: string): Error | undefined {
+  checkStatement(sql: string): Error | undefined {
     this.comment = "";
     const ending = endingIn(sql);
     if (ending !== undefined) this.failure ??= this.error(`${ending} is refused: run() commits all participants`);
@@ -88,13 +88,13 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const { command, rowCount } = Object(result);
     this.hasWritten ||= WRITES.has(command) && rowCount !== 0;
     this.isUsed ||= !LOCK_FREE.has(command);
-    // With `standard_conforming_strings` off, a text can hide its `COMMIT` from `objectionTo`.
+    // With `standard_conforming_strings` off, a text can hide its `COMMIT` from `checkStatement`.
     if (this.link.real.getTransactionStatus!() === "I")
       this.failure ??= this.error("the application has ended the transaction");
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
-    // A branch without locks is not asked, because the query would take the transaction's snapshot too early.
+    // Skip the query if the branch has no locks, because it would take the transaction's snapshot too early.
     if (!this.isUsed || this.failure !== undefined) return [];
     return (await this.unlessFailed(this.comment + BLOCKED)).map(([text = ""]) => ({ text, isCertain: true }));
   }
@@ -106,12 +106,12 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   /** A statement that is only a comment takes no snapshot, and works even in a transaction that has failed. */
   async note(notes: readonly string[]): Promise<void> {
     const comment = `/* ${notes.join(" ")} */`;
-    if (comment !== this.comment) await this.working().send((this.comment = comment));
+    if (comment !== this.comment) await this.activeLink().send((this.comment = comment));
   }
 
   write(sql: string): Promise<unknown> {
     this.hasWritten = true;
-    return this.working().send(`${TAKE_OVER}; ${sql}`);
+    return this.activeLink().send(`${END_USER_WORK}; ${sql}`);
   }
 
   async claim(): Promise<void> {
@@ -152,7 +152,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
       return { error };
     }
     if (this.isOnlyLocal) return "unknown";
-    this.leave(true);
+    this.releaseLink(true);
     return "committed";
   }
 
@@ -181,14 +181,14 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
 
   /** Runs a query, or returns no rows if one of the application's statements has failed the transaction. */
   private async unlessFailed(sql: string): Promise<readonly (readonly string[])[]> {
-    return this.working()
+    return this.activeLink()
       .rows(sql)
       .catch((error: unknown) => (codeOf(error) === IN_FAILED_TRANSACTION ? [] : Promise.reject(error)));
   }
 
   /** Sends the request that prepares or commits the branch. */
   private async end(sql: string): Promise<readonly (readonly string[])[]> {
-    const link = this.working();
+    const link = this.activeLink();
     // If the wait for a synchronous standby is cancelled, the server only sends a warning. We recognise that warning by its
     // `routine` field, because its text depends on the server's language.
     const onNotice = ({ routine }: { routine?: string }) => (this.isOnlyLocal ||= routine === "SyncRepWaitForLSN");
@@ -203,7 +203,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
 
 /** Returns the statements that insert marker rows. */
 function marking(state: "follows" | "decides", markers: readonly string[]): string {
-  return `${TAKE_OVER}; INSERT INTO quorate_tx.branches VALUES ${markers.map((name) => `('${name}', '${state}')`).join()}`;
+  return `${END_USER_WORK}; INSERT INTO quorate_tx.branches VALUES ${markers.map((name) => `('${name}', '${state}')`).join()}`;
 }
 
 /** Converts a timeout as `SHOW` prints it, such as `200ms`. `0` means no limit, and days exceed any of ours. */

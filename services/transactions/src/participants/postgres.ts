@@ -217,7 +217,7 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   markers(olderThanMs: number): Promise<readonly TxId[]> {
-    return this.oldMarkers.followers(olderThanMs);
+    return this.oldMarkers.oldestFollowing(olderThanMs);
   }
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {

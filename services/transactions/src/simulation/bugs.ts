@@ -22,7 +22,7 @@ import {
 import type { Bug } from "@quorate/lab";
 
 /** The classes and functions that a simulation uses. A planted bug replaces one of them. */
-export interface Code {
+export interface Implementation {
   readonly DatabaseRecovery: typeof DatabaseRecovery;
   readonly Commit: typeof Commit;
   readonly outcomeAt: typeof outcomeAt;
@@ -30,7 +30,7 @@ export interface Code {
   readonly resource: (database: Resource) => Resource;
 }
 
-const PRODUCTION: Code = { DatabaseRecovery, Commit, outcomeAt, resource: (database) => database };
+const PRODUCTION: Implementation = { DatabaseRecovery, Commit, outcomeAt, resource: (database) => database };
 
 /** Deletes old decisions from a database even if a branch may still need them (fixed in 9e65fc88). */
 class SweepsDecisions extends DatabaseRecovery {
@@ -114,7 +114,7 @@ const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) =>
 
 const SPLIT = ["atomic-commitment", "true-outcome"];
 
-const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code> })[] = [
+const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Implementation> })[] = [
   {
     name: "sweeps-needed-decision",
     sentence: "a database keeps its decisions while a branch may need them",
@@ -181,6 +181,6 @@ export const BUGS: readonly Bug[] = PLANTED.map(({ name, sentence, breaks, setti
   return { name, sentence, breaks, settings: { pauseMs: 300, ...settings }, scenarios: ["calm", "partitions"] };
 });
 
-export function codeWith(bug: string | undefined): Code {
+export function codeWith(bug: string | undefined): Implementation {
   return { ...PRODUCTION, ...PLANTED.find(({ name }) => name === bug)?.code };
 }

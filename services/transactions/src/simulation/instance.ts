@@ -16,7 +16,7 @@ import {
 } from "@quorate/commit/ledger";
 import { type Context, isError, messageOf, type Process, type RequestId, type Vocabulary } from "@quorate/kernel";
 
-import type { Code } from "./bugs.ts";
+import type { Implementation } from "./bugs.ts";
 import type { Checker } from "./checker.ts";
 import type { ModelDatabase } from "./database.ts";
 import { DATABASES, type Deliver, Fault, ledgerOf, LOST, ORIGIN_MS, type World } from "./world.ts";
@@ -28,7 +28,7 @@ export interface Models {
   readonly world: World;
   readonly checker: Checker;
   readonly databases: ReadonlyMap<string, ModelDatabase>;
-  readonly code: Code;
+  readonly code: Implementation;
 }
 
 /** Instances exchange no messages and store nothing. Their only input is the reply of a database. */

@@ -60,7 +60,7 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     if (this.hasServed || (world.hasFaults && run.now < this.nextMs)) return;
     this.nextMs = run.now + (random.chance(1, 3) ? 0 : random.below(this.pauseMs));
     world.random = random;
-    if (world.fault(5)) run.after(random.below(40), () => this.disturb());
+    if (world.fault(5)) run.after(random.below(40), () => this.injectFaults());
     if (world.fault(4) && this.names.length > 0) this.inquire(op);
     start(this.transact(this.plan(op)));
   }
@@ -131,7 +131,7 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     return new SimulatedClient(this.models);
   }
 
-  private disturb(): void {
+  private injectFaults(): void {
     const { run, world } = this;
     const databases = [...this.models.databases.values()];
     const database = world.pick(databases);

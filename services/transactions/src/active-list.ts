@@ -1,8 +1,9 @@
 /**
- * The things that are in progress, such as calls or timers. Each is listed only briefly. V8 keeps the outgrown tables of
- * a long-lived `Set` until a full garbage collection, and with them every transaction that has been in it. An array does not.
+ * A list of things that are in progress, such as calls or timers. Each is listed only briefly. V8 keeps the outgrown
+ * tables of a long-lived `Set` until a full garbage collection, and with them every transaction that has been in it. An
+ * array does not.
  */
-export class Roster<T> {
+export class ActiveList<T> {
   private readonly entries: { readonly value: T; index: number }[] = [];
 
   get values(): readonly T[] {

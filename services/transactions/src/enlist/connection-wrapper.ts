@@ -1,6 +1,6 @@
 /**
- * A _lease_ stands for a pool's real connection during one transaction. It shows each statement to the enlistment, which
- * answers it, refuses it, or lets it pass. Each transaction gets a new lease, so a handle that outlives its run cannot
+ * A wrapper stands for a pool's real connection during one transaction. It shows each statement to the enlistment, which
+ * answers it, refuses it, or lets it pass. Each transaction gets a new wrapper, so a handle that outlives its run cannot
  * write into the transaction of the connection's next user.
  *
  * This file knows the drivers' calling conventions. The rules are in enlistment.ts.
@@ -11,9 +11,9 @@ import { errorMonitor, EventEmitter } from "node:events";
 import { isError } from "@quorate/kernel";
 
 import type { Callback, Link } from "../participants/link.ts";
-import { END_LEASE, scopes } from "./pools.ts";
+import { scopes, UNWRAP } from "./pools.ts";
 
-/** What the lease does with a statement that the ORM or the application sends on it. */
+/** What the wrapper does with a statement that the ORM or the application sends on it. */
 export type Route =
   /** The statement does not belong to the branch, and goes to the connection unchanged. */
   | { readonly type: "plain" }
@@ -23,10 +23,10 @@ export type Route =
   /** The statement is sent with the comment `label` in front, and `onEnd` gets its error or result. */
   | { readonly type: "watched"; readonly label: string; readonly onEnd: Callback };
 
-export interface LeaseHolder {
-  route(lease: Lease, sql: string, isStream: boolean): Route;
+export interface WrapperOwner {
+  route(wrapper: ConnectionWrapper, sql: string, isStream: boolean): Route;
   onError(error: unknown): void;
-  onRelease(lease: Lease): void;
+  onRelease(wrapper: ConnectionWrapper): void;
 }
 
 /** The members that we use of a driver's query options, cursor or stream. */
@@ -43,34 +43,34 @@ interface Query {
 
 type Listener = (...args: unknown[]) => void;
 
-export class Lease {
+export class ConnectionWrapper {
   readonly link: Link;
   /** The object that the ORM gets in place of the driver's connection. */
   readonly connection: object;
   isReleased = false;
-  private readonly holder: LeaseHolder;
+  private readonly owner: WrapperOwner;
   private readonly giveBack: (real: unknown) => unknown;
-  /** The listeners to remove at the release. An ORM treats each lease as a new connection, and adds its listeners again. */
+  /** The listeners to remove at the release. An ORM treats each wrapper as a new connection, and adds its listeners again. */
   private readonly listeners: [string, Listener][] = [];
   /** The texts of named statements, which `pg` needs only once. It never learns those that we send with a label. */
   private readonly texts = new Map<string | undefined, string>();
-  /** The real connection's methods that an in-place lease has replaced. */
+  /** The real connection's methods that an in-place wrapper has replaced. */
   private readonly replaced: Record<string, unknown> = {};
 
   /** @param isInPlace - See `Adapter.needsRealConnection`. */
-  constructor(link: Link, holder: LeaseHolder, giveBack: (real: unknown) => unknown, isInPlace = false) {
+  constructor(link: Link, owner: WrapperOwner, giveBack: (real: unknown) => unknown, isInPlace = false) {
     const { real, driver } = link;
     this.link = link;
-    this.holder = holder;
+    this.owner = owner;
     this.giveBack = giveBack;
-    this.listen("error", (error) => holder.onError(error));
+    this.listen("error", (error) => owner.onError(error));
     for (const method of isInPlace ? ["query", "release"] : []) {
       this.replaced[method] = Reflect.get(real, method);
       Reflect.set(real, method, this.replacementOf(method));
     }
     const handler: ProxyHandler<object> = {
       get: (_, key) => {
-        if (key === END_LEASE) return this.release.bind(this);
+        if (key === UNWRAP) return this.release.bind(this);
         const value: unknown = Reflect.get(real, key);
         if (typeof value !== "function" || key === "constructor") return value;
         // The methods of `mariadb` use private fields, which a proxy lacks.
@@ -80,13 +80,13 @@ export class Lease {
     this.connection = isInPlace ? real : new Proxy(real, handler);
   }
 
-  /** Ends the lease, and gives the real connection back to its pool. Only the first call has an effect. */
+  /** Releases the wrapper, and gives the real connection back to its pool. Only the first call has an effect. */
   release(giveBack: (real: unknown) => unknown = this.giveBack): unknown {
     if (this.isReleased) return undefined;
     this.isReleased = true;
     // The pool may call its next user right away, who is no part of this run.
     return scopes.run(undefined, () => {
-      this.holder.onRelease(this);
+      this.owner.onRelease(this);
       const { real, closed } = this.link;
       for (const [event, listener] of this.listeners) real.off(event, listener);
       Object.assign(real, this.replaced);
@@ -107,7 +107,7 @@ export class Lease {
         return () => this.isReleased || link.destroy();
       case "on":
         return (event: string, listener: Listener) => this.listen(event, listener);
-      // A statement that `mysql2` has prepared would bypass the lease, and the other two would end the transaction.
+      // A statement that `mysql2` has prepared would bypass the wrapper, and the other two would end the transaction.
       case "prepare":
       case "reset":
       case "changeUser":
@@ -133,7 +133,7 @@ export class Lease {
     if (query.name) this.texts.set(query.name, sql);
     const callback = args.find((each): each is Callback => typeof each === "function") ?? query.callback;
     const isStream = query.submit !== undefined || (driver === "mysql2" && callback === undefined);
-    const route = this.holder.route(this, sql, isStream);
+    const route = this.owner.route(this, sql, isStream);
     if (route.type === "plain") return this.link.pass(method, ...args);
     if (isStream && (route.type === "watched" || callback === undefined)) return this.stream(method, args, sql, route);
     const start = (done: Callback): unknown => {
