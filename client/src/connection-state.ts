@@ -6,7 +6,7 @@
 import { notify, pause, QuorateError } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
-import type { Service } from "./service.ts";
+import type { Backend } from "./backend.ts";
 
 /**
  * The state of the client's connection to the cluster.
@@ -23,12 +23,12 @@ export type ConnectionState =
 type Listener = (state: ConnectionState) => void;
 
 /** Interval between pings, and also the timeout of each ping. It is longer than an election takes. */
-const TEST_MS = 2000;
+const PING_MS = 2000;
 /** A ping that takes longer than this is a sign of an outage, even if it succeeds in the end. */
 const SLOW_MS = 1000;
 
 export class ConnectionMonitor {
-  private readonly service: Service;
+  private readonly backend: Backend;
   private readonly logger: Log;
   private readonly listeners = new Set<Listener>();
   /** The current state, or undefined until the first ping has finished. */
@@ -40,13 +40,13 @@ export class ConnectionMonitor {
   /** When the last slow ping ended, or the last one that followed a failure. */
   private recoveredAt = -Infinity;
 
-  constructor(service: Service, logger: Log) {
+  constructor(backend: Backend, logger: Log) {
     this.logger = logger;
-    this.service = service;
+    this.backend = backend;
   }
 
   /** For how many milliseconds the pings have shown no sign of an outage. It is 0 during one. */
-  get calmMs(): number {
+  get healthyForMs(): number {
     const now = performance.now();
     const isSlow = this.askedAt !== undefined && now - this.askedAt > SLOW_MS;
     return isSlow || this.state?.type === "disconnected" ? 0 : now - this.recoveredAt;
@@ -90,18 +90,18 @@ export class ConnectionMonitor {
     const isOver = (): boolean => signal.aborted;
     while (!isOver()) {
       this.askedAt = performance.now();
-      const state = await this.test();
+      const state = await this.ping();
       if (isOver()) return;
-      if (this.calmMs === 0) this.recoveredAt = performance.now();
+      if (this.healthyForMs === 0) this.recoveredAt = performance.now();
       this.askedAt = undefined;
       this.enter(state);
-      await pause(TEST_MS, { signal, isBackground: true });
+      await pause(PING_MS, { signal, isBackground: true });
     }
   }
 
-  private async test(): Promise<ConnectionState> {
+  private async ping(): Promise<ConnectionState> {
     try {
-      await this.service.ping(AbortSignal.timeout(TEST_MS));
+      await this.backend.ping(AbortSignal.timeout(PING_MS));
       return { type: "connected" };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;

@@ -5,7 +5,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { Etcd } from "./etcd/etcd.ts";
 import { QuorateError, type Run } from "./index.ts";
-import type { Commit } from "./service.ts";
+import type { Commit } from "./backend.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startNode } from "./suites/servers.fixture.ts";
 import { Validity } from "./validity.ts";

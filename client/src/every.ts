@@ -33,9 +33,9 @@ import { type ListedJob, listKey } from "./job-status.ts";
 import { REFUSED_MS } from "./lead.ts";
 import { Holder, HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } from "./lock.ts";
 import type { Schedule } from "./schedule.ts";
-import type { LockRequest } from "./service.ts";
+import type { LockRequest } from "./backend.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { isAbortOf, REPEAT_MS, Trouble } from "./trouble.ts";
+import { isAbortOf, OutageLog, REPEAT_MS } from "./outage-log.ts";
 import { lostLock } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -72,8 +72,8 @@ export interface Job {
   readonly work: (run: Run) => unknown;
   readonly repeatInterrupted: boolean;
   readonly maxRunMs: number;
-  /** Logs that the servers are out of reach. */
-  readonly outage: Trouble;
+  /** Logs that the servers are unreachable. */
+  readonly outage: OutageLog;
 }
 
 export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
@@ -84,8 +84,8 @@ export const EVERY_OPTIONS: OptionNames<EveryOptions> = {
 };
 
 const RETRY_MS = 200;
-/** If a job is due at least this often, the look at its next due time is soon enough to learn how another client's run has ended. */
-const OFTEN_MS = 60_000;
+/** A job with at most this period does not poll another client's run, because it soon reads the record anyway. */
+const SHORT_PERIOD_MS = 60_000;
 
 /** Takes part in the schedule. Resolves once `locking.wait` has aborted and the last run has finished. */
 export async function every(locking: Locking, request: LockRequest, job: Job): Promise<void> {
@@ -104,8 +104,8 @@ class Scheduler {
   private readonly leaving: AbortSignal;
   /** The key of the record of the last run. */
   private readonly key: string;
-  /** These log that the job's record, or its lock, is refused. One may work while the other does not. */
-  private readonly refusals: Readonly<Record<"record" | "lock", Trouble>>;
+  /** Separate logs for refusals of the job's record and of its lock, because one may work while the other does not. */
+  private readonly refusals: Readonly<Record<"record" | "lock", OutageLog>>;
   private readonly clock: Clock;
   private readonly joinedAt: number;
   /**
@@ -128,8 +128,8 @@ class Scheduler {
     this.clock = locking.clock;
     this.joinedAt = this.clock.now();
     this.key = recordKey(request.name);
-    const trouble = (): Trouble => new Trouble(locking.logger, `the job ${request.name}`);
-    this.refusals = { record: trouble(), lock: trouble() };
+    const outageLog = (): OutageLog => new OutageLog(locking.logger, `the job ${request.name}`);
+    this.refusals = { record: outageLog(), lock: outageLog() };
   }
 
   async run(): Promise<never> {
@@ -141,7 +141,7 @@ class Scheduler {
       await this.load(this.leaving);
       await this.list();
       const isRunning = isUnfinished(this.last);
-      // A run that has begun since the last look is hardly interrupted yet, so that question can wait.
+      // A run that began after our last read is unlikely to be interrupted already, so we check that later.
       const hasWork = isRunning ? isFirst || this.last?.id === known || this.isDue : this.hasWork;
       const queues = !isRunning && blockedMs >= this.clock.queueAfterMs;
       const result = hasWork ? await this.attempt(queues) : "done";
@@ -163,24 +163,24 @@ class Scheduler {
     const isOverdue = isUnfinished(this.last) && owed <= clock.now();
     const due = isOverdue ? schedule.next(clock.now()) : owed;
     const periodMs = schedule.next(due) - due;
-    let lookMs = this.lookMs(isOverdue, periodMs);
+    let pollMs = this.pollMs(isOverdue, periodMs);
     const spreadMs = Math.random() * Math.min(clock.spreadMs, periodMs / 10);
-    while (!signal.aborted && lookMs > 0 && due > clock.now()) {
+    while (!signal.aborted && pollMs > 0 && due > clock.now()) {
       const leftMs = due - clock.now();
-      const stepMs = Math.max(0, Math.min(leftMs, clock.mostPauseMs, lookMs));
+      const stepMs = Math.max(0, Math.min(leftMs, clock.mostPauseMs, pollMs));
       await pause(stepMs + (stepMs === leftMs ? spreadMs : 0), { signal }, clock.timers);
-      lookMs -= stepMs;
+      pollMs -= stepMs;
     }
   }
 
   /** Returns after how many milliseconds to read the record again, if no due time comes first. */
-  private lookMs(isOverdue: boolean, periodMs: number): number {
+  private pollMs(isOverdue: boolean, periodMs: number): number {
     const { last } = this;
     const ttlMs = 1000 * this.request.ttlSeconds;
     if (last?.state !== "claimed") return Infinity;
     // These runs have to begin soon after the lock is free.
     if (isOverdue || this.job.repeatInterrupted) return ttlMs / 3;
-    if (periodMs <= OFTEN_MS) return Infinity;
+    if (periodMs <= SHORT_PERIOD_MS) return Infinity;
     // An instance that was taken for dead may still return its run, so look at growing intervals.
     return isUnfinished(last) ? ttlMs : Math.max(ttlMs, this.clock.now() - startedRun(last).startedAt);
   }
@@ -359,8 +359,8 @@ class Scheduler {
   }
 
   private load(signal: AbortSignal): Promise<void> {
-    return this.persist(signal, async () => {
-      const [entry] = (await orAborted(this.locking.service.read(this.key), signal)).entries;
+    return this.retry(signal, async () => {
+      const [entry] = (await orAborted(this.locking.backend.read(this.key), signal)).entries;
       const stored = parseRecord(this.request.name, entry?.value);
       // If the record has vanished, the store was emptied or restored, and the list may lack the job too.
       if (stored === undefined && this.last !== undefined && this.listing === "done") this.listing = "missing";
@@ -380,7 +380,7 @@ class Scheduler {
       if ((await tx.get(key))?.startsWith(beforeSince) !== true) tx.put(key, text);
     };
     try {
-      await orAborted(new Writes(this.locking.service).transact(enter), this.leaving);
+      await orAborted(new Writes(this.locking.backend).transact(enter), this.leaving);
       this.listing = "done";
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
@@ -396,7 +396,7 @@ class Scheduler {
    * cannot overwrite a later record.
    */
   private async save(lock: Lock, record: JobRecord): Promise<void> {
-    await this.persist(lock.signal, () =>
+    await this.retry(lock.signal, () =>
       lock.txn(async (tx) => {
         await tx.get(this.key);
         tx.put(this.key, JSON.stringify(record));
@@ -407,10 +407,10 @@ class Scheduler {
 
   /** Records what has become of this client's own run, if that is still the last one on record. This needs no lock. */
   private async amend(run: JobRecord, record: JobRecord): Promise<void> {
-    const { service, stop } = this.locking;
+    const { backend, stop } = this.locking;
     if (this.last === run) this.last = record;
-    await this.persist(stop, () =>
-      new Writes(service).transact(async (tx) => {
+    await this.retry(stop, () =>
+      new Writes(backend).transact(async (tx) => {
         const stored = parseRecord(this.request.name, await tx.get(this.key));
         if (stored?.id === run.id) tx.put(this.key, JSON.stringify(record));
       }),
@@ -418,7 +418,7 @@ class Scheduler {
   }
 
   /** Makes a call, and retries it after outages, conflicts and refusals, until `signal` aborts. */
-  private async persist(signal: AbortSignal, call: () => Promise<void>): Promise<void> {
+  private async retry(signal: AbortSignal, call: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
         await call();

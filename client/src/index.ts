@@ -20,8 +20,8 @@ export { type ExclusiveOptions, type Lock, type LockOptions, processName, type T
 export { connect, type ConnectOptions, connectOver, Quorate } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";
 export { type CronSchedule, loadCron } from "./schedule.ts";
-export { type Change, type ClusterMember, type KeyChange, type Service } from "./service.ts";
-export { serviceAt } from "./services.ts";
+export { type Backend, type Change, type ClusterMember, type KeyChange } from "./backend.ts";
+export { backendAt } from "./backends.ts";
 export { type LockStatus } from "./queue.ts";
 export { type Watch, type WatchOptions } from "./watch.ts";
 export { type Transaction } from "./writes.ts";

@@ -10,7 +10,7 @@ import { Backoff, hasCode, type Limit, QuorateError, requestMs } from "@quorate/
 
 import { NoCluster } from "./addresses.ts";
 import type { Place } from "./queue.ts";
-import type { LockRequest, Service } from "./service.ts";
+import type { Backend, LockRequest } from "./backend.ts";
 
 interface Call {
   readonly request: LockRequest;
@@ -22,22 +22,22 @@ interface Call {
 }
 
 /** The most requests for one name that are under way at a time. */
-const MOST_TOGETHER = 100;
+const MAX_CONCURRENT = 100;
 
 export class Joins {
-  private readonly service: Service;
+  private readonly backend: Backend;
   private readonly timeoutMs: number;
   /** For each name that has requests under way, the calls that come after those. */
   private readonly lines = new Map<string, Call[]>();
 
   /** @param timeoutMs - The client's timeout, which limits how long a call tries to get a place. */
-  constructor(service: Service, timeoutMs: number) {
-    this.service = service;
+  constructor(backend: Backend, timeoutMs: number) {
+    this.backend = backend;
     this.timeoutMs = timeoutMs;
   }
 
   /**
-   * Works like {@link Service.enqueue}. A request that has been sent cannot be taken back, so this may resolve after `wait` has
+   * Works like {@link Backend.enqueue}. A request that has been sent cannot be taken back, so this may resolve after `wait` has
    * aborted, and the caller must then release the place.
    */
   join(request: LockRequest, wait: Limit): Promise<Place | undefined> {
@@ -57,7 +57,7 @@ export class Joins {
     };
     let calls = takeEqual(line);
     for (; calls.length > 0; calls = takeEqual(line)) {
-      const results = await Promise.allSettled(calls.map(({ request }) => this.service.enqueue(request, onFailure)));
+      const results = await Promise.allSettled(calls.map(({ request }) => this.backend.enqueue(request, onFailure)));
       const places = results.filter((result) => result.status === "fulfilled").map(({ value }) => value);
       // `sort` puts `undefined`, which stands for a busy lock, at the end.
       for (const place of places.toSorted((a, b) => a!.token - b!.token)) calls.shift()!.resolve(place);
@@ -82,7 +82,7 @@ function takeEqual(line: Call[]): Call[] {
   let taken = 0;
   for (const call of line) {
     if (call.wait.signal.aborted) call.resolve(undefined);
-    else if (calls.length === 0 || (calls.length < MOST_TOGETHER && areEqual(calls[0]!.request, call.request))) {
+    else if (calls.length === 0 || (calls.length < MAX_CONCURRENT && areEqual(calls[0]!.request, call.request))) {
       calls.push(call);
     } else break;
     taken++;

@@ -4,12 +4,12 @@ import { hasCode, pause, type QuorateError } from "@quorate/calls";
 
 import { NoCluster } from "./addresses.ts";
 import { Holder, type Locking, type Lock } from "./lock.ts";
-import type { LockRequest } from "./service.ts";
+import type { LockRequest } from "./backend.ts";
 import { type Settled, settled } from "./settled.ts";
-import { isAbortOf, Trouble } from "./trouble.ts";
+import { isAbortOf, OutageLog } from "./outage-log.ts";
 
 /** What a leader does. It also gets its holder, which can tell whether the lock is certainly still held. */
-type Term<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
+type Work<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
 
 const RETRY_MS = 200;
 /** The pause after a refusal, such as that of a full store. It is longer, because only an operator can remove the cause. */
@@ -19,7 +19,7 @@ export const REFUSED_MS = 1000;
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
  * run's result, or throws its error. If the caller's signal or `close` ends the campaign without a result, it resolves to undefined.
  */
-export async function lead<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T | undefined> {
+export async function lead<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<T | undefined> {
   try {
     return await campaign(locking, request, work);
   } catch (err) {
@@ -33,9 +33,9 @@ export async function lead<T>(locking: Locking, request: LockRequest, work: Term
   }
 }
 
-async function campaign<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<T> {
-  const refusals = new Trouble(locking.logger, `the election ${request.name}`);
-  const leading: Term<T> = (leader, holder) => {
+async function campaign<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<T> {
+  const refusals = new OutageLog(locking.logger, `the election ${request.name}`);
+  const leading: Work<T> = (leader, holder) => {
     refusals.succeeded();
     return work(leader, holder);
   };
@@ -56,11 +56,11 @@ async function campaign<T>(locking: Locking, request: LockRequest, work: Term<T>
 }
 
 /** Campaigns once. Returns undefined if the cluster was out of reach, or the leadership was lost. */
-async function elected<T>(locking: Locking, request: LockRequest, work: Term<T>): Promise<Settled<T> | undefined> {
+async function elected<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<Settled<T> | undefined> {
   const { logger } = locking;
   /** The error of `work`, unless it has only obeyed its signal. */
   let err: unknown;
-  const term: Term<Settled<T>> = async (leader, holder) => {
+  const term: Work<Settled<T>> = async (leader, holder) => {
     const result = await settled(() => work(leader, holder));
     if (result.type === "failed" && !isAbortOf(leader.signal, result.error)) err = result.error;
     return result;

@@ -4,16 +4,16 @@ import { closed, type CloseOptions, closeTimeout, type Limit, notify } from "@qu
 import type { Log } from "@quorate/net/log";
 
 import type { Entry } from "./keys.ts";
-import type { Batch, Service, State } from "./service.ts";
+import type { Backend, Batch, State } from "./backend.ts";
 import { anyOf } from "./signals.ts";
-import { Trouble } from "./trouble.ts";
+import { OutageLog } from "./outage-log.ts";
 
 /**
  * The parts of a client that live maps depend on.
  * @internal
  */
-export interface Following {
-  readonly service: Service;
+export interface LiveMapContext {
+  readonly backend: Backend;
   readonly logger: Log;
   readonly closing: AbortSignal;
 }
@@ -39,7 +39,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
   private readonly signal: AbortSignal;
   private readonly map = new Map<string, string>();
 
-  private constructor(prefix: string, onChange: OnChange, { logger, closing }: Following) {
+  private constructor(prefix: string, onChange: OnChange, { logger, closing }: LiveMapContext) {
     this.logger = logger;
     this.prefix = prefix;
     this.onChange = onChange;
@@ -51,19 +51,19 @@ export class LiveMap implements ReadonlyMap<string, string> {
    * @throws QuorateError `closed` if the client is closed before
    * @internal
    */
-  static async open(client: Following, prefix: string, onChange: OnChange, limit?: Limit): Promise<LiveMap> {
+  static async open(client: LiveMapContext, prefix: string, onChange: OnChange, limit?: Limit): Promise<LiveMap> {
     const live = new LiveMap(prefix, onChange, client);
-    const trouble = new Trouble(client.logger, `the live map of "${prefix}"`);
-    const news = client.service.follow(prefix, { signal: live.signal, limit, trouble });
+    const outageLog = new OutageLog(client.logger, `the live map of "${prefix}"`);
+    const updates = client.backend.follow(prefix, { signal: live.signal, limit, outageLog });
     limit?.signal.addEventListener("abort", () => live.stopping.abort());
-    const { value: first } = await news.next().catch((error: unknown): never => {
+    const { value: first } = await updates.next().catch((error: unknown): never => {
       live.stopping.abort();
       throw error;
     });
     // The first item is always the complete state, unless the client was closed in the meantime.
     if (first === undefined || !("entries" in first)) throw closed();
     for (const [name, value] of live.named(first.entries)) live.map.set(name, value);
-    void live.run(news);
+    void live.run(updates);
     return live;
   }
 
@@ -115,8 +115,8 @@ export class LiveMap implements ReadonlyMap<string, string> {
     return this.close();
   }
 
-  private async run(news: AsyncIterable<State | Batch>): Promise<void> {
-    for await (const step of news) {
+  private async run(updates: AsyncIterable<State | Batch>): Promise<void> {
+    for await (const step of updates) {
       if ("changes" in step) this.apply(step);
       else this.replace(step);
     }

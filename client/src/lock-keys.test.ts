@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { entriesPrefix, labelOf, lockNameOf } from "./lock-keys.ts";
-import type { LockRequest } from "./service.ts";
+import type { LockRequest } from "./backend.ts";
 
 // During a deployment, two releases of the client run side by side. With different keys, both would get the same lock.
 test("the keys of version 1 are those of the stored samples", () => {

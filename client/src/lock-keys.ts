@@ -9,7 +9,7 @@
 
 import type { Keys } from "./keys.ts";
 import type { Mode } from "./queue.ts";
-import type { LockRequest } from "./service.ts";
+import type { LockRequest } from "./backend.ts";
 
 /** The key under which the client keeps its own data. An application cannot write there. */
 export const RESERVED = "__quorate";

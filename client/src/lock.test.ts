@@ -6,7 +6,7 @@ import { consoleLog } from "@quorate/net/log";
 
 import { Place } from "./queue.ts";
 import { Quorate } from "./quorate.ts";
-import type { Service } from "./service.ts";
+import type { Backend } from "./backend.ts";
 
 /** A place that holds its lock at once. */
 function heldPlace(token = 1) {
@@ -16,7 +16,7 @@ function heldPlace(token = 1) {
   return { place, state };
 }
 
-function clientWith(enqueue: Service["enqueue"]): Quorate {
+function clientWith(enqueue: Backend["enqueue"]): Quorate {
   // The constructor is internal, so its declaration is not visible to tests.
   return Reflect.construct(Quorate, [{ enqueue, close: async () => {} }, 1000, consoleLog]) as Quorate;
 }

@@ -13,7 +13,7 @@ import type { Clock } from "./clock.ts";
 import type { Joins } from "./joins.ts";
 import { type Keys } from "./keys.ts";
 import type { Place } from "./queue.ts";
-import type { LockRequest, Service } from "./service.ts";
+import type { Backend, LockRequest } from "./backend.ts";
 import { keepProcessRunning, LazyAbort, orAborted } from "./signals.ts";
 import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
@@ -95,7 +95,7 @@ export type Work<T> = (lock: Lock) => T | Promise<T>;
 
 /** The parts of a client that one call of `lock`, `semaphore`, `lead` or `every` depends on. */
 export interface Locking {
-  readonly service: Service;
+  readonly backend: Backend;
   readonly joins: Joins;
   readonly logger: Log;
   readonly clock: Clock;
@@ -222,9 +222,9 @@ export class Holder {
   private lockWith(ending: LazyAbort): Lock {
     const { place, locking } = this;
     const { name } = this.request;
-    // After `close`, the service rejects the write as `closed`, which says more than `lost`.
+    // After `close`, the backend rejects the write as `closed`, which says more than `lost`.
     const isLost = (): boolean => place.state === "lost" && !locking.isDisconnected();
-    const writes = new Writes(locking.service, { name, place, isLost });
+    const writes = new Writes(locking.backend, { name, place, isLost });
     return {
       name,
       token: place.token,

@@ -37,7 +37,7 @@ import { Joins } from "./joins.ts";
 import { checkKey, checkKeys, type Entry, type Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { type Lease, LEASE_OPTIONS, leaseOf, type LeaseOptions } from "./lease.ts";
-import { type Following, LiveMap, type OnChange } from "./live-map.ts";
+import { LiveMap, type LiveMapContext, type OnChange } from "./live-map.ts";
 import {
   EXCLUSIVE_OPTIONS,
   type ExclusiveOptions,
@@ -54,11 +54,11 @@ import {
 import type { LockStatus } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
 import { type CronSchedule, readSchedule } from "./schedule.ts";
-import type { ClusterMember, LockRequest, Service, Session } from "./service.ts";
-import { serviceAt } from "./services.ts";
+import type { Backend, ClusterMember, LockRequest, Session } from "./backend.ts";
+import { backendAt } from "./backends.ts";
 import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";
-import { Trouble } from "./trouble.ts";
+import { OutageLog } from "./outage-log.ts";
 import { ttlSecondsOf } from "./validity.ts";
 import { type Watch, watch, WATCH_OPTIONS, type WatchOptions } from "./watch.ts";
 import { type Transaction, Writes } from "./writes.ts";
@@ -143,7 +143,7 @@ export function connectOver(
   }
   warnOfUnknownVariables(logger);
   return new Quorate(
-    serviceAt(cluster, { tls, user, password, timeoutMs, useTimeline, link }),
+    backendAt(cluster, { tls, user, password, timeoutMs, useTimeline, link }),
     timeoutMs,
     logger,
     cluster,
@@ -159,7 +159,7 @@ export function connectOver(
  * const provider = { provide: Quorate, useFactory: () => connect() }; // in a NestJS module
  */
 export class Quorate {
-  private readonly service: Service;
+  private readonly backend: Backend;
   private readonly logger: Log;
   private readonly writes: Writes;
   private readonly joins: Joins;
@@ -189,7 +189,7 @@ export class Quorate {
    *   name out of locks, so that a run is the same on every machine.
    * @internal Use {@link connect}.
    */
-  constructor(service: Service, timeoutMs: number, logger: Log, addresses?: Addresses) {
+  constructor(backend: Backend, timeoutMs: number, logger: Log, addresses?: Addresses) {
     this.logger = logger;
     this.timeoutMs = timeoutMs;
     this.spans = new Spans(addresses);
@@ -197,10 +197,10 @@ export class Quorate {
     this.defaultValue = addresses === undefined ? "" : processName();
     this.doJobsPing = addresses?.protocol !== "postgres";
     setMaxListeners(0, this.closing.signal, this.drained.signal, this.stopping.signal);
-    this.service = service;
-    this.writes = new Writes(service);
-    this.joins = new Joins(service, timeoutMs);
-    this.monitor = new ConnectionMonitor(service, logger);
+    this.backend = backend;
+    this.writes = new Writes(backend);
+    this.joins = new Joins(backend, timeoutMs);
+    this.monitor = new ConnectionMonitor(backend, logger);
   }
 
   /**
@@ -282,7 +282,7 @@ export class Quorate {
     checkKeys(keys);
     checkCall(options, WATCH_OPTIONS);
     const { signal: closing } = this.closing;
-    const begin = (limit: Limit): Promise<Watch> => watch(this.service, keys, options, closing, limit);
+    const begin = (limit: Limit): Promise<Watch> => watch(this.backend, keys, options, closing, limit);
     return this.spans.request("watch", () => new Limit(options, { parent: closing }).run(begin));
   }
 
@@ -297,7 +297,7 @@ export class Quorate {
   async live(prefix: string, onChange: OnChange = () => {}, options?: CallOptions): Promise<LiveMap> {
     checkText("prefix", prefix);
     checkFunction("onChange", onChange);
-    return this.request("live", options, (limit) => LiveMap.open(this.following, prefix, onChange, limit));
+    return this.request("live", options, (limit) => LiveMap.open(this.mapContext, prefix, onChange, limit));
   }
 
   /**
@@ -401,7 +401,7 @@ export class Quorate {
   ): Promise<T | undefined> {
     return this.hold(name, work, options, EXCLUSIVE_OPTIONS, this.closing, (locking, request) =>
       // A leader never finishes by itself, so `close` does not wait before it asks it to stop.
-      this.observed(new Trouble(this.logger, `the election ${name}`), () =>
+      this.observed(new OutageLog(this.logger, `the election ${name}`), () =>
         lead({ ...locking, stop: locking.wait.signal }, request, this.spans.term(work)),
       ),
     );
@@ -433,7 +433,7 @@ export class Quorate {
       const { repeatInterrupted = false, maxRunMs = Infinity } = options;
       checkFlag("repeatInterrupted", repeatInterrupted);
       checkTimeout(maxRunMs, "maxRunMs");
-      const outage = new Trouble(this.logger, `the job ${name}`);
+      const outage = new OutageLog(this.logger, `the job ${name}`);
       const job = {
         schedule: await readSchedule(schedule),
         work: this.spans.run(work),
@@ -459,14 +459,14 @@ export class Quorate {
    */
   async jobs(names: Keys, options?: CallOptions): Promise<readonly JobStatus[]> {
     checkKeys(names);
-    const { service } = this;
+    const { backend } = this;
     const describe = async (limit: Limit | undefined): Promise<readonly JobStatus[]> => {
       const source = {
-        get: async (key: string) => (await service.read(key, undefined, limit)).entries[0]?.value,
-        isHeld: async (name: string) => (await service.locks(name, limit)).some(({ holders }) => holders.length > 0),
+        get: async (key: string) => (await backend.read(key, undefined, limit)).entries[0]?.value,
+        isHeld: async (name: string) => (await backend.locks(name, limit)).some(({ holders }) => holders.length > 0),
       };
       const keys = typeof names === "string" ? listKey(names) : { prefix: listKey(names.prefix) };
-      const { entries } = await service.read(keys, undefined, limit);
+      const { entries } = await backend.read(keys, undefined, limit);
       const jobs: JobStatus[] = [];
       for (let at = 0; at < entries.length; at += JOBS_AT_ONCE) {
         const some = entries.slice(at, at + JOBS_AT_ONCE);
@@ -487,7 +487,7 @@ export class Quorate {
    * await q.register("web", "10.0.0.5:80");
    */
   async register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
-    const client = { ...this.following, open: this.open.bind(this) };
+    const client = { ...this.mapContext, open: this.open.bind(this) };
     const add = (limit?: Limit): Promise<Registration> => {
       return register(client, name, address, ttlSecondsOf(options.ttlMs), limit);
     };
@@ -507,7 +507,7 @@ export class Quorate {
     onChange: (addresses: readonly string[]) => void = () => {},
     options?: CallOptions,
   ): Promise<Discovery> {
-    return this.request("discover", options, (limit) => discover(this.following, this.monitor, name, onChange, limit));
+    return this.request("discover", options, (limit) => discover(this.mapContext, this.monitor, name, onChange, limit));
   }
 
   /**
@@ -521,7 +521,7 @@ export class Quorate {
    */
   async locks(names: Keys, options?: CallOptions): Promise<readonly LockStatus[]> {
     checkKeys(names);
-    return this.request("locks", options, (limit) => this.service.locks(names, limit));
+    return this.request("locks", options, (limit) => this.backend.locks(names, limit));
   }
 
   /**
@@ -534,7 +534,7 @@ export class Quorate {
    */
   async breakLock(name: string, options?: CallOptions): Promise<number> {
     checkKey(name);
-    return this.request("breakLock", options, (limit) => this.service.breakLock(name, limit));
+    return this.request("breakLock", options, (limit) => this.backend.breakLock(name, limit));
   }
 
   /**
@@ -544,7 +544,7 @@ export class Quorate {
    * for (const { name, urls } of await q.members()) console.log(name, urls);
    */
   members(options?: CallOptions): Promise<readonly ClusterMember[]> {
-    return this.request("members", options, (limit) => this.service.members(limit));
+    return this.request("members", options, (limit) => this.backend.members(limit));
   }
 
   /**
@@ -597,14 +597,14 @@ export class Quorate {
     return this.ended ?? this.close();
   }
 
-  private get following(): Following {
-    return { service: this.service, logger: this.logger, closing: this.closing.signal };
+  private get mapContext(): LiveMapContext {
+    return { backend: this.backend, logger: this.logger, closing: this.closing.signal };
   }
 
   private async read(operation: "get" | "list", keys: Keys, options?: CallOptions): Promise<readonly Entry[]> {
     checkKeys(keys);
     const { entries } = await this.track(
-      this.request(operation, options, (limit) => this.service.read(keys, undefined, limit)),
+      this.request(operation, options, (limit) => this.backend.read(keys, undefined, limit)),
     );
     return entries;
   }
@@ -623,7 +623,7 @@ export class Quorate {
   /** Opens a session for a lease or a registration, which ends at the latest when the client is closed. */
   private async open(ttlSeconds: number, limit?: Limit): Promise<Session> {
     this.closing.signal.throwIfAborted();
-    const opened = await this.service.openSession(ttlSeconds, limit);
+    const opened = await this.backend.openSession(ttlSeconds, limit);
     const session: Session = {
       signal: opened.signal,
       get isCertain() {
@@ -661,10 +661,10 @@ export class Quorate {
     const { signal: stop } = this.stopping;
     until.signal.throwIfAborted();
     const wait = new Limit(options, { parent: until.signal, lock: name, timers: this.clock.timers });
-    const { service, joins, logger, clock } = this;
+    const { backend, joins, logger, clock } = this;
     const isDisconnected = (): boolean => this.isDisconnected;
     try {
-      return await this.track(use({ service, joins, logger, clock, wait, stop, isDisconnected }, request));
+      return await this.track(use({ backend, joins, logger, clock, wait, stop, isDisconnected }, request));
     } finally {
       wait.end();
     }
@@ -681,10 +681,10 @@ export class Quorate {
    * Runs an election or a scheduled job. Such a call outlasts any outage, so only the log can tell the user that the cluster is out
    * of reach.
    */
-  private async observed<T>(trouble: Trouble, run: () => Promise<T>): Promise<T> {
+  private async observed<T>(outageLog: OutageLog, run: () => Promise<T>): Promise<T> {
     const stopObserving = this.monitor.observe((state) => {
-      if (state.type === "connected") trouble.succeeded();
-      else if (state.type === "disconnected" && state.error.code === "unavailable") trouble.failed(state.error);
+      if (state.type === "connected") outageLog.succeeded();
+      else if (state.type === "disconnected" && state.error.code === "unavailable") outageLog.failed(state.error);
     });
     try {
       return await run();
@@ -718,6 +718,6 @@ export class Quorate {
     }
     this.isDisconnected = true;
     // If the cluster is silent, the backend keeps trying to end its sessions for a moment. `close` does not wait for that.
-    await atMost(leftMs(), this.service.close());
+    await atMost(leftMs(), this.backend.close());
   }
 }

@@ -6,10 +6,10 @@ import { checkFunction } from "@quorate/kernel";
 import { closable } from "./closable.ts";
 import type { ConnectionMonitor } from "./connection-state.ts";
 import { checkKey } from "./keys.ts";
-import { type Following, LiveMap } from "./live-map.ts";
-import type { Session } from "./service.ts";
+import { LiveMap, type LiveMapContext } from "./live-map.ts";
+import type { Session } from "./backend.ts";
 import { anyOf } from "./signals.ts";
-import { Trouble } from "./trouble.ts";
+import { OutageLog } from "./outage-log.ts";
 
 export interface RegisterOptions extends CallOptions {
   /**
@@ -49,7 +49,7 @@ export interface Discovery {
 }
 
 /** The parts of a client that registrations depend on. */
-interface Registering extends Following {
+interface RegistryContext extends LiveMapContext {
   /** Opens a session that ends when the client is closed. */
   readonly open: (ttlSeconds: number, limit?: Limit) => Promise<Session>;
 }
@@ -67,7 +67,7 @@ const RETRY_MS = 500;
 const RECOVERY_MS = 5000;
 
 export async function register(
-  client: Registering,
+  client: RegistryContext,
   name: string,
   address: string,
   ttlSeconds: number,
@@ -91,7 +91,7 @@ export async function register(
     }
   };
   let instance = await add(limit);
-  const trouble = new Trouble(client.logger, `the registration under ${name}`);
+  const outageLog = new OutageLog(client.logger, `the registration under ${name}`);
   const ending = new AbortController();
   const { signal } = anyOf(client.closing, ending.signal);
   const isOver = (): boolean => signal.aborted;
@@ -105,14 +105,14 @@ export async function register(
           // The servers may still have the old lease, so end it only when the address is listed under a new one.
           instance = await add();
           await lease.end();
-        } else if ((await client.service.read(key)).entries.length === 0) {
+        } else if ((await client.backend.read(key)).entries.length === 0) {
           // Another client has deleted the key.
           await lease.put(key, address);
         }
-        trouble.succeeded();
+        outageLog.succeeded();
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
-        if (error.code !== "lost" && !isOver()) trouble.failed(error);
+        if (error.code !== "lost" && !isOver()) outageLog.failed(error);
         await pause(RETRY_MS, { signal, isBackground: true });
       }
     }
@@ -129,7 +129,7 @@ export async function register(
 }
 
 export async function discover(
-  client: Following,
+  client: LiveMapContext,
   monitor: ConnectionMonitor,
   name: string,
   onChange: (addresses: readonly string[]) => void,
@@ -148,7 +148,7 @@ export async function discover(
     if (before === undefined) return;
     const registered = new Set(live.values());
     const nowMs = performance.now();
-    const newEndMs = monitor.calmMs < RECOVERY_MS ? nowMs + RECOVERY_MS : nowMs;
+    const newEndMs = monitor.healthyForMs < RECOVERY_MS ? nowMs + RECOVERY_MS : nowMs;
     const vanished = before.filter((address) => !registered.has(address));
     const ends = vanished.map((address) => [address, kept.get(address) ?? newEndMs] as const);
     kept = new Map(ends.filter(([, endMs]) => endMs > nowMs));

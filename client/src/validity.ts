@@ -15,7 +15,7 @@ const LEAST_TTL_MS = 2000;
 /** About 23 days, which a timer can still measure. */
 const MOST_TTL_MS = 2_000_000_000;
 /** Without a renewal, the client treats the session as lost after this fraction of its TTL. */
-const CERTAIN = 0.9;
+const VALID_SHARE = 0.9;
 
 export class Validity {
   private readonly ending = new LazyAbort();
@@ -51,7 +51,7 @@ export class Validity {
   /** Records that a server has renewed the session for `ttlMs`, counted from `askedAt`, when the request was sent. */
   renew(askedAt: number, ttlMs: number): void {
     if (this.hasEnded) return;
-    this.until = askedAt + ttlMs * CERTAIN;
+    this.until = askedAt + ttlMs * VALID_SHARE;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.end(), Math.max(0, this.leftMs)).unref();
   }

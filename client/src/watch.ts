@@ -5,7 +5,7 @@ import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
 import { closable } from "./closable.ts";
 import type { Keys } from "./keys.ts";
-import type { Batch, Change, Service } from "./service.ts";
+import type { Backend, Batch, Change } from "./backend.ts";
 import { anyOf } from "./signals.ts";
 
 export interface WatchOptions extends CallOptions {
@@ -36,7 +36,7 @@ export const WATCH_OPTIONS: OptionNames<WatchOptions> = { after: true, ...CALL_O
 
 /** @param limit - Limits the wait until the watch has begun. It must also be reached when `closing` aborts. */
 export async function watch(
-  service: Service,
+  backend: Backend,
   keys: Keys,
   options: WatchOptions,
   closing: AbortSignal,
@@ -47,7 +47,7 @@ export async function watch(
   const end = (): void => ending.abort();
   const { signal } = anyOf(closing, options.signal, limit.signal, ending.signal);
   try {
-    const batches = service.watch(keys, { after: options.after, signal, limit });
+    const batches = backend.watch(keys, { after: options.after, signal, limit });
     const first = await batches.next();
     const changes = changesOf(first.value?.changes ?? [], batches, signal, end);
     const stream: Watch = {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { Limit } from "@quorate/calls";
 
-import type { Commit, Committed, Service, State } from "./service.ts";
+import type { Backend, Commit, Committed, State } from "./backend.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 test("without snapshots, two reads of a key at the same time do not hide a change between them", async () => {
@@ -19,8 +19,8 @@ test("without snapshots, two reads of a key at the same time do not hide a chang
     const holds = conditions.every((condition) => condition.revision === revision);
     return Promise.resolve(holds ? { type: "committed", revision, deleted: 0 } : { type: "conflict" });
   };
-  // A stub with only the members of `Service` that a transaction uses.
-  const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Service);
+  // A stub with only the members of `Backend` that a transaction uses.
+  const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Backend);
   const values = await writes.transact((tx) => Promise.all([tx.get("a"), tx.get("a")]));
   assert.deepEqual(values, ["2", "2"]);
 });
@@ -33,7 +33,7 @@ test("a conflicting transaction is retried even after a slow attempt, and gives 
     now += 60_000;
     return Promise.resolve(conflicts-- > 0 ? { type: "conflict" } : { type: "committed", revision: 1, deleted: 0 });
   };
-  const writes = new Writes({ hasSnapshots: false, commit } as unknown as Service);
+  const writes = new Writes({ hasSnapshots: false, commit } as unknown as Backend);
   const work = t.mock.fn((tx: Transaction) => tx.put("a", "1"));
   await writes.transact(work);
   assert.equal(work.mock.callCount(), 2);
@@ -45,7 +45,7 @@ test("a conflicting transaction is retried even after a slow attempt, and gives 
 test("a transaction whose function returns too early writes nothing, and a late write throws", async (t) => {
   const read = async (): Promise<State> => ({ revision: 1, entries: [] });
   const commit = t.mock.fn(async (): Promise<Committed> => ({ type: "committed", revision: 1, deleted: 0 }));
-  const writes = new Writes({ hasSnapshots: true, read, commit } as unknown as Service);
+  const writes = new Writes({ hasSnapshots: true, read, commit } as unknown as Backend);
   const hasty = (tx: Transaction): void => {
     tx.put("from", "debited");
     void tx.get("to").then(() => tx.put("to", "credited"));
@@ -60,7 +60,7 @@ test("a transaction that is cancelled after a conflict has certainly written not
   const stop = new AbortController();
   const commit = (_: Commit, limit: Limit): Promise<Committed> =>
     limit.attempt(true, async () => ({ type: "conflict" }));
-  const writes = new Writes({ hasSnapshots: true, commit } as unknown as Service);
+  const writes = new Writes({ hasSnapshots: true, commit } as unknown as Backend);
   let attempts = 0;
   const work = (tx: Transaction): void => (++attempts === 1 ? tx.put("a", "1") : stop.abort());
   await assert.rejects(writes.transact(work, { signal: stop.signal }), { code: "cancelled", outcome: "never" });

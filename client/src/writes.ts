@@ -7,7 +7,7 @@ import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
 import { checkDataKey } from "./lock-keys.ts";
 import type { Place } from "./queue.ts";
-import type { Committed, Condition, KeyChange, Service, State } from "./service.ts";
+import type { Backend, Committed, Condition, KeyChange, State } from "./backend.ts";
 import { settled } from "./settled.ts";
 import { withLimit } from "./signals.ts";
 import { lostLock } from "./validity.ts";
@@ -59,11 +59,11 @@ interface Observed {
 type Success = Extract<Committed, { readonly type: "committed" }>;
 
 export class Writes {
-  private readonly service: Service;
+  private readonly backend: Backend;
   private readonly guard: Guard | undefined;
 
-  constructor(service: Service, guard?: Guard) {
-    this.service = service;
+  constructor(backend: Backend, guard?: Guard) {
+    this.backend = backend;
     this.guard = guard;
   }
 
@@ -87,7 +87,7 @@ export class Writes {
   private async retry<T>(work: (transaction: Transaction) => T | Promise<T>, limit: Limit | undefined): Promise<T> {
     const conflicts = new Conflicts(limit);
     for (;;) {
-      const attempt = new Attempt(this.service, limit);
+      const attempt = new Attempt(this.backend, limit);
       const outcome = await settled(() => work(attempt));
       if (outcome.type === "ended") attempt.seal();
       if (await this.takesEffect(attempt, outcome.type === "failed", limit)) {
@@ -107,7 +107,7 @@ export class Writes {
     const conditions = attempt.conditions();
     const changes = hasFailed ? [] : attempt.changes();
     // On a backend with snapshots, all reads came from one revision, so a read-only transaction needs no validation.
-    const isConsistent = this.service.hasSnapshots || conditions.length === 0;
+    const isConsistent = this.backend.hasSnapshots || conditions.length === 0;
     const needsLock = this.guard !== undefined && !hasFailed;
     if (isConsistent && changes.length === 0 && !needsLock) return true;
     return (await this.commit(changes, conditions, limit)) !== undefined;
@@ -131,7 +131,7 @@ export class Writes {
     const { guard } = this;
     // During a lock-delay, the servers may still have the entry of a lock that the client has given up.
     if (guard?.isLost() === true) throw lostLock(guard.name);
-    const result = await this.service.commit({ changes, conditions, place: guard?.place }, limit);
+    const result = await this.backend.commit({ changes, conditions, place: guard?.place }, limit);
     if (result.type === "lost") {
       // Only a commit under a lock can report `lost`, so `guard` is defined.
       guard!.place.lose();
@@ -148,7 +148,7 @@ const AWAIT = "await everything that the function starts, which forEach does not
 class Attempt implements Transaction {
   /** Whether a read has failed because the revision of the first read was compacted meanwhile. */
   isCompacted = false;
-  private readonly service: Service;
+  private readonly backend: Backend;
   private readonly limit: Limit | undefined;
   private readonly observed = new Map<string, Observed>();
   /** The buffered writes, by key. A value of undefined means that the key is deleted. */
@@ -159,9 +159,9 @@ class Attempt implements Transaction {
   /** Whether the function has returned, so that a further write would be lost. */
   private isSealed = false;
 
-  constructor(service: Service, limit: Limit | undefined) {
+  constructor(backend: Backend, limit: Limit | undefined) {
     this.limit = limit;
-    this.service = service;
+    this.backend = backend;
   }
 
   readonly get = async (key: string, ...more: never[]): Promise<string | undefined> => {
@@ -213,7 +213,7 @@ class Attempt implements Transaction {
 
   private async read(key: string, first: Promise<State> | undefined): Promise<State> {
     try {
-      return await this.service.read(key, (await first)?.revision, this.limit);
+      return await this.backend.read(key, (await first)?.revision, this.limit);
     } catch (error) {
       this.isCompacted ||= hasCode(error, "compacted");
       throw error;

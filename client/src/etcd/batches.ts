@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers";
 
 import { attemptMs, hasCode } from "@quorate/calls";
 
-import type { OnFailure } from "../service.ts";
+import type { OnFailure } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { type Operation, type Result, TXN } from "./txn.ts";
 
@@ -59,7 +59,7 @@ export class Batches {
     const { pending } = this;
     this.pending = [];
     const batches: Pending[][] = [];
-    /** For each queue, the index of the first batch that another write may join it in. */
+    /** For each queue, the index of the batch after the last one with a write that joins that queue. */
     const nextFor = new Map<string | undefined, number>();
     for (const write of pending) {
       let index = nextFor.get(write.joins) ?? 0;

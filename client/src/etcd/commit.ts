@@ -5,7 +5,7 @@ import { binaryOf, prefixEnd } from "@quorate/etcd/wire";
 
 import { bytesOfValue } from "../keys.ts";
 import { RESERVED } from "../lock-keys.ts";
-import type { Commit, Committed, KeyChange } from "../service.ts";
+import type { Commit, Committed, KeyChange } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";
 import { binaryKey, type Comparison, type Operation, TXN } from "./txn.ts";

@@ -24,7 +24,7 @@ import { Status } from "@quorate/grpc";
 import { type CallStatus, type Dial, GrpcConnection, type GrpcStream, type GrpcMethod } from "@quorate/grpc/client";
 
 import { adviceFor, NoCluster } from "../addresses.ts";
-import type { OnFailure } from "../service.ts";
+import type { OnFailure } from "../backend.ts";
 
 export interface EndpointsOptions {
   /** The nodes' addresses, as `host:port`. */
@@ -105,7 +105,7 @@ const NOT_EXECUTED = /no leader|too many requests|not capable|key is locked/;
 /**
  * Error messages after which a new connection can help, because the node was busy or the auth token is no longer valid.
  */
-const PASSING = /too many requests|invalid auth token|revision of auth store is old/;
+const TRANSIENT = /too many requests|invalid auth token|revision of auth store is old/;
 /**
  * The error message for a call without an auth token. A connection has no token if authentication was off when it was
  * opened.
@@ -162,7 +162,7 @@ export class Endpoints {
       });
       if (status.response !== undefined) return status.response;
       const reason = `${endpoint}: ${status.message}`;
-      if (!this.isPassing(status)) throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
+      if (!this.isTransient(status)) throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
       const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";
       isUnknown ||= type === "unknown";
       throw new NodeFailure(type, reason);
@@ -192,16 +192,16 @@ export class Endpoints {
   }
 
   /** Whether another attempt can succeed. */
-  isPassing({ code, message, isUnknown }: CallStatus): boolean {
+  isTransient({ code, message, isUnknown }: CallStatus): boolean {
     if (this.options.user !== undefined && NEEDS_LOGIN.test(message)) return true;
-    return isUnknown || code === Status.unavailable || PASSING.test(message);
+    return isUnknown || code === Status.unavailable || TRANSIENT.test(message);
   }
 
   failure(status: CallStatus, isUnknown: boolean): QuorateError {
     const outcome = isUnknown ? "unknown" : "never";
     if (this.failover.isClosed) return closed(outcome);
     if (status.message.endsWith("has been compacted")) return new QuorateError("compacted", status.message, outcome);
-    const code = this.isPassing(status) ? "unavailable" : "refused";
+    const code = this.isTransient(status) ? "unavailable" : "refused";
     return new QuorateError(code, status.message, outcome);
   }
 
@@ -247,6 +247,6 @@ export class Endpoints {
     if (response !== undefined) return { token: response.token };
     if (status.message.includes("authentication is not enabled")) return {};
     connection.close();
-    throw this.isPassing(status) ? new NodeFailure("rejected", status.message) : this.failure(status, false);
+    throw this.isTransient(status) ? new NodeFailure("rejected", status.message) : this.failure(status, false);
   }
 }

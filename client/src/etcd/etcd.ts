@@ -1,4 +1,4 @@
-/** Implements the client's `Service` over etcd's API, for Quorate and etcd clusters. */
+/** Implements the client's `Backend` over etcd's API, for Quorate and etcd clusters. */
 
 import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
@@ -6,6 +6,7 @@ import { METHODS } from "@quorate/etcd/wire";
 import type { Keys } from "../keys.ts";
 import type { LockStatus, Place } from "../queue.ts";
 import type {
+  Backend,
   Batch,
   ClusterMember,
   Commit,
@@ -14,10 +15,9 @@ import type {
   LiveOptions,
   LockRequest,
   OnFailure,
-  Service,
   Session,
   State,
-} from "../service.ts";
+} from "../backend.ts";
 import { commit } from "./commit.ts";
 import { type CallOptions, Endpoints, type EndpointsOptions } from "./endpoints.ts";
 import { breakLock, readLocks } from "./lock-status.ts";
@@ -29,7 +29,7 @@ import { follow } from "./watch.ts";
 
 const RETRY_MS = 1000;
 
-export class Etcd implements Service {
+export class Etcd implements Backend {
   readonly hasSnapshots = true;
   private readonly endpoints: Endpoints;
   private readonly ownLocks: EtcdLocks;
@@ -69,7 +69,7 @@ export class Etcd implements Service {
 
   async *follow(
     prefix: string,
-    { signal, limit, trouble }: LiveOptions,
+    { signal, limit, outageLog }: LiveOptions,
   ): AsyncGenerator<State | Batch, void, undefined> {
     let state: State | undefined = await this.range({ prefix }, 0, { signal, limit });
     const isOver = (): boolean => signal.aborted;
@@ -79,7 +79,7 @@ export class Etcd implements Service {
         yield state;
         const options = { after: state.revision, signal, isBackground: true, isSingleStream: true };
         for await (const batch of follow(this.endpoints, { prefix }, options)) {
-          trouble.succeeded();
+          outageLog.succeeded();
           yield batch;
         }
       } catch (error) {
@@ -87,7 +87,7 @@ export class Etcd implements Service {
         // After a failed watch, read all keys again at once, because the cluster may have been compacted, restored or
         // emptied. Pause only if the read itself failed, or if the watch is not allowed.
         if (state === undefined || error.code === "refused") {
-          if (!isOver()) trouble.failed(error);
+          if (!isOver()) outageLog.failed(error);
           await pause(RETRY_MS, { signal, isBackground: true });
         }
         state = undefined;

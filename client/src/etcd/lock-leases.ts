@@ -3,7 +3,7 @@
 import { detached } from "@quorate/calls";
 
 import type { Place } from "../queue.ts";
-import type { LockRequest, OnFailure } from "../service.ts";
+import type { LockRequest, OnFailure } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { type EtcdSession, openSession } from "./session.ts";
 

@@ -25,21 +25,21 @@ import { holdersIn, type Mode, type Place } from "../queue.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import type { KeyRange } from "./messages.ts";
 import { RANGE } from "./range.ts";
-import { PUT } from "./witness.ts";
+import { PUT } from "./restore-check.ts";
 
 /** One stream of watches, from its opening until it breaks. */
-interface Watching {
+interface WatchStream {
   readonly stream: OpenStream<WatchRequest, WatchResponse>;
   /** The queues whose watches the server has yet to confirm. It confirms them in this order. */
-  readonly requested: QueueCopy[];
-  readonly byWatchId: Map<number, QueueCopy>;
+  readonly requested: QueueCache[];
+  readonly byWatchId: Map<number, QueueCache>;
 }
 
 export class QueueWatches {
   private readonly endpoints: Endpoints;
   /** The watched queues, by the prefix of their entries. */
-  private readonly queues = new Map<Binary, QueueCopy>();
-  private watching: Watching | undefined;
+  private readonly queues = new Map<Binary, QueueCache>();
+  private watching: WatchStream | undefined;
   private isRunning = false;
   private isClosed = false;
 
@@ -50,14 +50,14 @@ export class QueueWatches {
   add(prefix: Binary, place: Place): void {
     let queue = this.queues.get(prefix);
     if (queue === undefined) {
-      this.queues.set(prefix, (queue = new QueueCopy(prefix)));
+      this.queues.set(prefix, (queue = new QueueCache(prefix)));
       this.request(queue);
     }
     queue.add(place);
     if (!this.isRunning) void detached(() => this.run());
   }
 
-  /** The queue stays watched until the next {@link tidy}, because a client that has waited for a lock often asks for it again at once. */
+  /** The queue stays watched until the next {@link cleanUp}, because a client that has waited for a lock often asks for it again at once. */
   remove(prefix: Binary, place: Place): void {
     this.queues.get(prefix)?.places.delete(place);
   }
@@ -66,7 +66,7 @@ export class QueueWatches {
    * Ends the watches that no place needs. It also ends the stream if that has no watches left, or if the client has given up on its
    * node, which may never send another event.
    */
-  tidy(): void {
+  cleanUp(): void {
     for (const queue of this.queues.values()) if (queue.places.size === 0) this.drop(queue);
     const stream = this.watching?.stream;
     if (this.queues.size === 0 || stream?.isCurrent() === false) stream?.cancel();
@@ -92,7 +92,7 @@ export class QueueWatches {
   }
 
   /** Watches all queues on a new stream, until it ends. */
-  private async follow(watching: Watching, onWatching: () => void): Promise<void> {
+  private async follow(watching: WatchStream, onWatching: () => void): Promise<void> {
     const { stream, requested, byWatchId } = watching;
     this.watching = watching;
     for (const queue of this.queues.values()) this.request(queue);
@@ -120,7 +120,7 @@ export class QueueWatches {
    * Asks for a watch from the current revision on. We could ask for the revision of our entry instead, but etcd serves a watch that
    * begins in the past only every 100 ms.
    */
-  private request(queue: QueueCopy): void {
+  private request(queue: QueueCache): void {
     queue.watchId = undefined;
     const value = watchCreateRequest.create(queue.range);
     this.watching?.requested.push(queue);
@@ -128,14 +128,14 @@ export class QueueWatches {
   }
 
   /** Stops watching a queue. If the server has yet to confirm the watch, {@link follow} calls this again when it does. */
-  private drop(queue: QueueCopy): void {
+  private drop(queue: QueueCache): void {
     const { prefix, watchId } = queue;
     if (this.queues.get(prefix) === queue) this.queues.delete(prefix);
     if (watchId === undefined || this.watching?.byWatchId.delete(watchId) !== true) return;
     this.watching.stream.send({ requestUnion: { type: "cancelRequest", value: { watchId } } });
   }
 
-  private async load(queue: QueueCopy, { stream }: Watching): Promise<void> {
+  private async load(queue: QueueCache, { stream }: WatchStream): Promise<void> {
     try {
       await queue.load(() => this.endpoints.call(RANGE, { ...queue.range, keysOnly: true }, { isBackground: true }));
     } catch (error) {
@@ -148,7 +148,7 @@ export class QueueWatches {
    * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost. After a refusal
    * the places are lost, because we could no longer notice that their entries were deleted. A later place begins a new watch.
    */
-  private fail(queue: QueueCopy, error: unknown): void {
+  private fail(queue: QueueCache, error: unknown): void {
     if (!(error instanceof QuorateError)) throw error;
     if (error.code !== "refused") return;
     this.drop(queue);
@@ -163,7 +163,7 @@ interface Entry extends Mode {
 }
 
 /** The entries of one queue at some revision, and this client's places in it. */
-class QueueCopy {
+class QueueCache {
   readonly prefix: Binary;
   readonly range: KeyRange;
   readonly places = new Set<Place>();
@@ -183,7 +183,7 @@ class QueueCopy {
 
   add(place: Place): void {
     this.places.add(place);
-    if (place.token <= this.revision) this.tellPlaces();
+    if (place.token <= this.revision) this.updatePlaces();
   }
 
   /** Replaces the entries with what `read` returns. The watch must have begun before, so that no later change is missed. */
@@ -213,10 +213,10 @@ class QueueCopy {
       else this.entries.delete(entry.key);
       this.revision = kv.modRevision;
     }
-    this.tellPlaces();
+    this.updatePlaces();
   }
 
-  private tellPlaces(): void {
+  private updatePlaces(): void {
     const holders = new Set(holdersIn(this.entries.values()));
     for (const place of this.places) {
       // The watch has not reported this entry yet.

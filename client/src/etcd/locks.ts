@@ -16,7 +16,7 @@ import { type Binary, binaryOf, METHODS, prefixEnd } from "@quorate/etcd/wire";
 
 import { entriesPrefix, labelOf, SHARED } from "../lock-keys.ts";
 import { Place, RELEASE_MS, WATCH_AFTER_MS } from "../queue.ts";
-import type { LockRequest, OnFailure } from "../service.ts";
+import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";
 import { Batches } from "./batches.ts";
 import type { Endpoints } from "./endpoints.ts";
@@ -37,7 +37,7 @@ export class EtcdLocks {
   private readonly batches: Batches;
   private readonly watches: QueueWatches;
   private readonly keys = new EntryKeys();
-  private isTidying = false;
+  private isCleaningUp = false;
 
   constructor(endpoints: Endpoints) {
     this.endpoints = endpoints;
@@ -48,7 +48,7 @@ export class EtcdLocks {
 
   async enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined> {
     const lease = await this.leases.use(request, onFailure);
-    if (!this.isTidying) void detached(() => this.tidy());
+    if (!this.isCleaningUp) void detached(() => this.cleanUp());
     const queue = binaryKey(entriesPrefix(request.name));
     const key = this.keys.take(queue, labelOf(request));
     try {
@@ -123,16 +123,16 @@ export class EtcdLocks {
   }
 
   /** Looks after the leases and the stream of watches, for as long as there are leases. */
-  private async tidy(): Promise<void> {
-    this.isTidying = true;
+  private async cleanUp(): Promise<void> {
+    this.isCleaningUp = true;
     while (this.leases.all.size > 0) {
       await pause(SWEEP_MS, { isBackground: true });
       this.leases.endIdle();
-      this.watches.tidy();
+      this.watches.cleanUp();
       await Promise.all(Array.from(this.leases.all, (lease) => this.sweep(lease)));
     }
-    this.watches.tidy();
-    this.isTidying = false;
+    this.watches.cleanUp();
+    this.isCleaningUp = false;
   }
 
   /** Deletes the keys of a lease that no call owns. Besides late requests, restoring the cluster from a backup can bring them back. */

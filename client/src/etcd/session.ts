@@ -4,7 +4,7 @@ import { type Limit, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
 import { bytesOfValue } from "../keys.ts";
-import type { Session } from "../service.ts";
+import type { Session } from "../backend.ts";
 import { lostLease, Validity } from "../validity.ts";
 import type { CallOptions, Endpoints } from "./endpoints.ts";
 import { binaryKey, TXN } from "./txn.ts";

@@ -17,10 +17,10 @@ import {
 } from "@quorate/etcd/wire";
 
 import { type Keys, textOf } from "../keys.ts";
-import type { Batch, Change, FollowOptions } from "../service.ts";
+import type { Batch, Change, FollowOptions } from "../backend.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import { type KeyRange, rangeOf } from "./messages.ts";
-import { agree, PUT, readWitness, restored, type Witness, witnessOf } from "./witness.ts";
+import { agree, type KeySample, PUT, readSample, restored, sampleOf } from "./restore-check.ts";
 
 /** A {@link Batch} as etcd sends it. */
 export interface EventBatch {
@@ -96,7 +96,7 @@ export async function* followEvents(
     }
     const status = await stream.ended;
     if (isOver()) return;
-    const isRefused = givenUp === undefined && status.code !== 0 && !endpoints.isPassing(status);
+    const isRefused = givenUp === undefined && status.code !== 0 && !endpoints.isTransient(status);
     if (isRefused || performance.now() > beginBy) throw givenUp ?? endpoints.failure(status, false);
     stream.leave();
     await backoff.wait(options);
@@ -126,7 +126,7 @@ class Position {
    * The remembered state of one key, used to detect a restored cluster. It is undefined until the watch has begun, and
    * while it waits for a future revision.
    */
-  private witness: Witness | undefined;
+  private sample: KeySample | undefined;
   private readonly endpoints: Endpoints;
   private readonly range: KeyRange;
   private readonly options: EtcdFollowOptions;
@@ -156,7 +156,7 @@ class Position {
     const { next } = this;
     const changes = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= next);
     for (const { kv } of changes) this.next = Math.max(this.next, kv!.modRevision + 1);
-    if (changes.length > 0) this.witness = witnessOf(changes.at(-1)!);
+    if (changes.length > 0) this.sample = sampleOf(changes.at(-1)!);
     // A response without events is a progress notification, or the confirmation of the watch. A confirmation sets the
     // position only if the watch had no start revision.
     if (events.length === 0 && (!created || next === 0)) {
@@ -170,7 +170,7 @@ class Position {
    * @throws QuorateError `compacted` if it does not, or `unavailable` if no node can tell
    */
   async check({ header }: WatchResponse): Promise<void> {
-    const { witness, options } = this;
+    const { sample, options } = this;
     const revision = this.next - 1;
     if (options.isSingleStream === true) {
       // Assume that the cluster was restored if its revision is below the one that the caller has just read. A lagging
@@ -181,13 +181,13 @@ class Position {
     }
     if (revision < 1) return;
     const { signal, isBackground = false } = options;
-    const found = await readWitness(this.endpoints, witness?.range ?? this.range, revision, { signal, isBackground });
+    const found = await readSample(this.endpoints, sample?.range ?? this.range, revision, { signal, isBackground });
     // The revision at which we remembered a key has been compacted, so we cannot read that key again to check for a
     // restore. If the compaction also removed changes that we need, the stream itself will fail.
     if (found === "compacted") return;
-    if (found === "future" && witness === undefined && options.allowsFuture === true) return;
-    if (found === "future" || (witness !== undefined && !agree(witness, found))) throw restored();
-    this.witness = found;
+    if (found === "future" && sample === undefined && options.allowsFuture === true) return;
+    if (found === "future" || (sample !== undefined && !agree(sample, found))) throw restored();
+    this.sample = found;
   }
 }
 

@@ -8,7 +8,7 @@
 
 import { atMost, detached, type Limit, QuorateError, requestMs, waitFor } from "@quorate/calls";
 
-import type { Committed } from "../service.ts";
+import type { Committed } from "../backend.ts";
 import type { Store, StoreCommit, StoreOptions } from "./store.ts";
 
 interface Write {
@@ -23,7 +23,7 @@ interface Write {
 /** The limits on a batch's writes and bytes. The write that reaches either limit is the last one in its batch. */
 const MOST = { writes: 100, bytes: 100_000 };
 /** The next batch waits at most this long for the one before, whose connection may be half-open. */
-const PATIENCE_MS = 1000;
+const BATCH_WAIT_MS = 1000;
 const NO_RETRY = AbortSignal.abort();
 
 export class Commits {
@@ -56,7 +56,7 @@ export class Commits {
     for (let batch = this.take(); batch.length > 0; batch = this.take()) {
       const results = batch.length === 1 ? [this.sendAlone(batch[0]!)] : this.sendTogether(batch);
       for (const [index, { resolve }] of batch.entries()) resolve(results[index]!);
-      await atMost(Math.min(PATIENCE_MS, this.timeoutMs), Promise.allSettled(results));
+      await atMost(Math.min(BATCH_WAIT_MS, this.timeoutMs), Promise.allSettled(results));
     }
     this.isSending = false;
   }

@@ -6,7 +6,7 @@
 import { closed, detached } from "@quorate/calls";
 
 import { holdersIn } from "../queue.ts";
-import type { ClusterMember, Committed } from "../service.ts";
+import type { ClusterMember, Committed } from "../backend.ts";
 import {
   type AnswerOf,
   BROKEN_HINT,

@@ -18,7 +18,7 @@ interface Leave {
 }
 
 /** What still fits into a request. Each queue subtracts what it adds. */
-export interface Room {
+export interface RequestBudget {
   /**
    * How many more entries the request may add to queues or remove from them. A new entry with a large value counts as
    * several: one more for each {@link DIGITS_PER_CHANGE} hexadecimal digits.
@@ -77,14 +77,14 @@ export class OwnQueue {
    * Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another.
    * The queue stays due if some of its changes have no room.
    */
-  request(room: Room): QueueRequest {
-    const leave = [...this.leaves.keys()].slice(0, room.changes);
-    room.changes -= leave.length;
+  request(budget: RequestBudget): QueueRequest {
+    const leave = [...this.leaves.keys()].slice(0, budget.changes);
+    budget.changes -= leave.length;
     const join: NewEntry[] = [];
     for (const { entry } of this.joins) {
-      if (!room.allowsJoins || room.changes <= 0) break;
+      if (!budget.allowsJoins || budget.changes <= 0) break;
       join.push(entry);
-      room.changes -= 1 + Math.floor(entry.value.length / DIGITS_PER_CHANGE);
+      budget.changes -= 1 + Math.floor(entry.value.length / DIGITS_PER_CHANGE);
     }
     this.dueAt = leave.length < this.leaves.size || join.length < this.joins.length ? 0 : Infinity;
     const [first] = this.waiting.values();

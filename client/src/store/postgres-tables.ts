@@ -385,7 +385,7 @@ const LOCKS = [
   ),
 ];
 
-const ENTRANCE = [
+const ENTRY_POINTS = [
   define(
     "The timeline, which changes when a standby is promoted. pg_control_checkpoint() would report that only after a checkpoint.",
     "timeline() RETURNS text",
@@ -466,5 +466,5 @@ export const CLIENT_TABLES: Tables = {
   part: "client",
   schema: SCHEMA,
   version: 2,
-  statements: [...TABLES, ...KEYS, ...LOCKS, ...ENTRANCE],
+  statements: [...TABLES, ...KEYS, ...LOCKS, ...ENTRY_POINTS],
 };

@@ -4,7 +4,7 @@ import type { RunOptions } from "@quorate/calls";
 import type { Server, Tables } from "@quorate/postgres";
 import { Database } from "@quorate/postgres/database";
 
-import type { ClusterMember } from "../service.ts";
+import type { ClusterMember } from "../backend.ts";
 import { CLIENT_TABLES, SCHEMA } from "./postgres-tables.ts";
 import type { AnswerOf, Operation, RequestOf, Store, StoreOptions } from "./store.ts";
 

@@ -1,5 +1,5 @@
 /**
- * The few operations that PostgreSQL and memory provide. store-service.ts builds the client's whole `Service` on them, so a unit test on
+ * The few operations that PostgreSQL and memory provide. store-backend.ts builds the client's whole `Backend` on them, so a unit test on
  * `memory://` runs nearly the same code as production. Each operation is atomic, and its request and answer are plain JSON.
  *
  * A store has keys, a short history of their changes, and leases. A lease with a name is an entry in that lock's queue (../queue.ts).
@@ -10,7 +10,7 @@ import type { QueryOptions } from "@quorate/postgres/database";
 
 import type { Keys } from "../keys.ts";
 import type { Mode } from "../queue.ts";
-import type { ClusterMember, Committed } from "../service.ts";
+import type { ClusterMember, Committed } from "../backend.ts";
 
 /** Bytes in hexadecimal. Such texts sort as their bytes do, and need no quoting in any encoding of a database. */
 export type Hex = string;

@@ -3,7 +3,8 @@
  *
  * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so concurrent
  * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
- * renews all leases and asks about all waiting entries. A hint only tells sooner what the next request would, so a lost hint costs time and nothing else.
+ * renews all leases and asks about all waiting entries. A _hint_ is a notification from the store. It only
+ * reports early what the next request would show, so a lost hint just causes a delay.
  *
  * A request that is too large for its timeout would fail again and again. So each has a limited size, and the rest follows in the next.
  */
@@ -13,7 +14,7 @@ import { randomUUID } from "node:crypto";
 import { atMost, Backoff, closed, detached, QuorateError } from "@quorate/calls";
 
 import { Place, RELEASE_MS, WATCH_AFTER_MS } from "../queue.ts";
-import type { LockRequest } from "../service.ts";
+import type { LockRequest } from "../backend.ts";
 import { Validity } from "../validity.ts";
 import { OwnQueue, POLL_MS } from "./own-queue.ts";
 import {
@@ -29,7 +30,7 @@ import {
 } from "./store.ts";
 import type { Watches } from "./watches.ts";
 
-interface Kept {
+interface Lease {
   readonly ttlMs: number;
   readonly validity: Validity;
 }
@@ -48,14 +49,14 @@ const MOST_RENEWED = 5000;
 /** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
 const ATTEMPT_MS = { least: 1000, most: 20_000 };
 /** The share of a renewal's time that it may spend behind a slow read or write. */
-const PATIENCE = 0.75;
+const WAIT_SHARE = 0.75;
 
 export class Sync {
   private readonly store: Store;
   private readonly watches: Watches;
   private readonly timeoutMs: number;
   /** The leases and entries to renew, by their ids. */
-  private readonly kept = new Map<string, Kept>();
+  private readonly leases = new Map<string, Lease>();
   /** How many of those have each TTL. */
   private readonly ttls = new Map<number, number>();
   private readonly queues = new Map<Hex, OwnQueue>();
@@ -81,7 +82,7 @@ export class Sync {
     store.protectRenewals?.(() => this.patienceMs());
   }
 
-  /** Works as `Service.enqueue` describes. */
+  /** Works as `Backend.enqueue` describes. */
   enqueue({
     name,
     value,
@@ -117,12 +118,12 @@ export class Sync {
   /** Renews a lease until its validity ends. `askedAt` is when the request that created it was sent. */
   keep(id: string, ttlMs: number, askedAt: number, onEnd?: () => void): Validity {
     const validity = new Validity(() => {
-      this.kept.delete(id);
+      this.leases.delete(id);
       this.countTtl(ttlMs, -1);
       onEnd?.();
     });
     validity.renew(askedAt, ttlMs);
-    this.kept.set(id, { ttlMs, validity });
+    this.leases.set(id, { ttlMs, validity });
     this.countTtl(ttlMs, 1);
     this.due.heartbeat = Math.min(this.due.heartbeat, askedAt + ttlMs / RENEWALS);
     this.wake();
@@ -237,7 +238,7 @@ export class Sync {
     const { isWaiting } = this.watches;
     let at = this.observers.size > 0 || this.unrenewed.length > 0 ? 0 : Infinity;
     if (isWaiting) at = Math.min(at, this.due.keys);
-    if (isWaiting || this.kept.size > 0) at = Math.min(at, this.due.heartbeat);
+    if (isWaiting || this.leases.size > 0) at = Math.min(at, this.due.heartbeat);
     for (const { dueAt } of this.queues.values()) at = Math.min(at, dueAt);
     return at;
   }
@@ -249,10 +250,10 @@ export class Sync {
     if (isHeartbeat) {
       due.heartbeat = now + Math.min(HEARTBEAT_MS, this.shortestTtlMs / RENEWALS);
       for (const queue of this.queues.values()) queue.dueAt = 0;
-      this.unrenewed = [...this.kept.keys()];
+      this.unrenewed = [...this.leases.keys()];
     }
     if (sweeps) due.sweep = now + SWEEP_MS;
-    const renew = this.unrenewed.splice(0, MOST_RENEWED).filter((id) => this.kept.get(id)?.validity.isCertain === true);
+    const renew = this.unrenewed.splice(0, MOST_RENEWED).filter((id) => this.leases.get(id)?.validity.isCertain);
     return { queues: this.queueRequests(now), renew, sweeps, isWatching: this.watches.isWaiting };
   }
 
@@ -260,11 +261,11 @@ export class Sync {
     const queues = [...this.queues.values()];
     // Each unanswered join has to be cancelled. No queue sends a new join until that is done, so however long an outage lasts, there
     // are never more cancels than one request has joins.
-    const room = { changes: MOST_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
+    const budget = { changes: MOST_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
     const requests: QueueRequest[] = [];
     for (const queue of queues) {
-      if (requests.length === MOST_QUEUES || room.changes <= 0) break;
-      if (queue.dueAt <= now) requests.push(queue.request(room));
+      if (requests.length === MOST_QUEUES || budget.changes <= 0) break;
+      if (queue.dueAt <= now) requests.push(queue.request(budget));
     }
     return requests;
   }
@@ -285,7 +286,7 @@ export class Sync {
     this.backoff.reset();
     const gone = new Set(lost);
     for (const id of request.renew) {
-      const lease = this.kept.get(id);
+      const lease = this.leases.get(id);
       if (gone.has(id)) lease?.validity.end();
       else lease?.validity.renew(askedAt, lease.ttlMs);
     }
@@ -338,7 +339,7 @@ export class Sync {
 
   /** Returns how long a read or write may keep a renewal waiting. The renewal has neither timed out then, nor is it too late. */
   private patienceMs(): number {
-    return this.kept.size === 0 ? Infinity : PATIENCE * Math.min(this.attemptMs(), this.shortestTtlMs / RENEWALS);
+    return this.leases.size === 0 ? Infinity : WAIT_SHARE * Math.min(this.attemptMs(), this.shortestTtlMs / RENEWALS);
   }
 
   private get shortestTtlMs(): number {

@@ -13,7 +13,7 @@ import { Quorate } from "../quorate.ts";
 import { CLIENT_TABLES, SCHEMA } from "./postgres-tables.ts";
 import { fence, hold, session, sharedPostgres } from "./postgres.fixture.ts";
 import { PostgresStore } from "./postgres.ts";
-import { StoreService } from "./store-service.ts";
+import { StoreBackend } from "./store-backend.ts";
 
 const start = sharedPostgres();
 const VERSION = `SELECT ${SCHEMA}.version()`;
@@ -42,7 +42,7 @@ function migration(tables: Tables, role?: string): string {
 function release(t: TestContext, address: string, tables: Tables): Quorate {
   const store = new PostgresStore(serversAt(address), 10_000, true, tables);
   // The declarations hide the parameters of the constructor, which are internal.
-  const q: Quorate = Reflect.construct(Quorate, [new StoreService(store, 10_000), 10_000, consoleLog]);
+  const q: Quorate = Reflect.construct(Quorate, [new StoreBackend(store, 10_000), 10_000, consoleLog]);
   atEnd(t, () => q.close());
   return q;
 }

@@ -82,7 +82,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal(await q.get("seat"), "next");
   },
 
-  async "a job runs once per period while its copies shut down, and skipped periods are counted"({ client }) {
+  async "a job runs once per period while its instances shut down, and skipped periods are counted"({ client }) {
     const periodMs = 30;
     const runs: Run[] = [];
     const copies = [client(), client(), client()].map((q) => {
@@ -99,7 +99,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.ok(runs[2]!.missed > 0);
   },
 
-  async "an interrupted run is repeated only on request, and one that has ended never"(server) {
+  async "an interrupted run is repeated only with repeatInterrupted, and a finished run is never repeated"(server) {
     /** Counts how often the job runs when its first holder loses the lock during the run. */
     const count = async (name: string, options: EveryOptions): Promise<number> => {
       const q = server.client();
@@ -227,7 +227,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal(holders, 1);
   },
 
-  async "close with a time lets holders and runs finish, but a leader steps down and no run begins"({ client }) {
+  async "close with timeoutMs lets holders and runs finish, but a leader steps down and no run begins"({ client }) {
     const logger = new RecordingLogger();
     const [q, other] = [client({ logger }), client()];
     const finish = new AbortController();
@@ -370,7 +370,7 @@ const CASES: Readonly<Record<string, Case>> = {
     }
   },
 
-  async "a second call of close, without a time, aborts the work that the first is letting finish"({ client }) {
+  async "a second call of close, without timeoutMs, aborts the work that the first is letting finish"({ client }) {
     const q = client();
     await q.lock("impatient", async ({ signal }) => {
       void q.close({ timeoutMs: 600_000 });
@@ -468,7 +468,7 @@ const CASES: Readonly<Record<string, Case>> = {
     );
   },
 
-  async "a job's entry in the list has a version, and jobs does not guess at a later one"({ client }) {
+  async "a job's entry in the list has a version, and q.jobs refuses an entry of a later version"({ client }) {
     const q = client();
     const [key, stop] = ["quorate.jobs/listed", new AbortController()];
     await client({ logger: new RecordingLogger() }).every("listed", 1000, () => stop.abort(), { signal: stop.signal });

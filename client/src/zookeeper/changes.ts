@@ -30,7 +30,7 @@ import {
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
 import { RESERVED } from "../lock-keys.ts";
-import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
+import type { Commit, Committed, Condition, KeyChange } from "../backend.ts";
 import type { Caller } from "./session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 

@@ -6,7 +6,7 @@
 import { atMost, type Limit, pause, QuorateError } from "@quorate/calls";
 import { read, readChildren, readEphemerals, readStat, sync } from "@quorate/zookeeper/client";
 
-import type { Session } from "../service.ts";
+import type { Session } from "../backend.ts";
 import { anyOf } from "../signals.ts";
 import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";

@@ -31,7 +31,7 @@ import {
 import { type Keys, textOf } from "../keys.ts";
 import { entriesPrefix, labelOf, lockNameOf, queueKey, readLabel } from "../lock-keys.ts";
 import { holdersIn, type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
-import type { LockRequest, OnFailure } from "../service.ts";
+import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory, nextSequence } from "./changes.ts";
 import { BACKGROUND, type Node, queueIn, QueueView, SEQUENCE } from "./queue-view.ts";
@@ -67,7 +67,7 @@ export class OwnEntry {
     this.start = childOf(directory, `${labelOf(request)}${randomUUID()}-lock-`);
   }
 
-  /** Works like `Service.enqueue`. */
+  /** Works like `Backend.enqueue`. */
   async enqueue(onFailure: OnFailure): Promise<Place | undefined> {
     try {
       const queue = await this.create(onFailure);

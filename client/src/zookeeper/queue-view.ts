@@ -10,7 +10,7 @@ import { childOf, read, readChildren, type Reply } from "@quorate/zookeeper/clie
 
 import { readLabel } from "../lock-keys.ts";
 import { holdersIn, type Mode, type Place } from "../queue.ts";
-import type { OnFailure } from "../service.ts";
+import type { OnFailure } from "../backend.ts";
 import type { EnsembleSession } from "./session.ts";
 import { isMissing } from "./tree.ts";
 
@@ -68,7 +68,7 @@ export class QueueView {
     return this.nextRead;
   }
 
-  /** Grants a place when its turn has come. Resolves then, or without that if its node is gone, or if it leaves. */
+  /** Grants a place when its turn has come. Also resolves, without a grant, if the node is gone or the place leaves. */
   awaitTurn(place: Place, { permits, isShared }: Mode): Promise<void> {
     return new Promise((end) => {
       this.waiters.set(place.id, { permits, isShared, place, end });
@@ -92,7 +92,7 @@ export class QueueView {
     this.round = undefined;
   }
 
-  /** Ends the waits that are over, and then waits until another one may be. */
+  /** Wakes the waiters that hold the lock or have lost their node, and then waits for the next relevant change. */
   private async awaitChange(signal: AbortSignal): Promise<void> {
     const { session, directory } = this;
     const asked = new Map(this.waiters);

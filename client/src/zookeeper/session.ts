@@ -15,7 +15,7 @@ import {
 import { notConnected } from "@quorate/calls/node";
 import { ClientConnection, type Operation, type Reply, ROOT, type SessionKey, sync } from "@quorate/zookeeper/client";
 
-import type { OnFailure } from "../service.ts";
+import type { OnFailure } from "../backend.ts";
 
 export interface EnsembleOptions {
   /** The servers' addresses, as `host:port`. */
@@ -204,9 +204,9 @@ export class EnsembleSession {
     }).catch(async (error: unknown) => {
       const failure = notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
       // A server closes the connection without a reason if it has not seen our last zxid, or has no leader. It may only
-      // be lagging, or the ensemble may have lost data. `hasGoneBack` checks for lost data.
+      // be lagging, or the ensemble may have lost data. `hasLostData` checks for lost data.
       const wasRefused = !this.dropping.signal.aborted && this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
-      const isLost = wasRefused && failure.type !== "absent" && (await this.hasGoneBack(endpoint));
+      const isLost = wasRefused && failure.type !== "absent" && (await this.hasLostData(endpoint));
       throw isLost ? this.expire("the ensemble was restored or emptied") : failure;
     });
     if (session === undefined) {
@@ -240,7 +240,7 @@ export class EnsembleSession {
    * Whether the ensemble has lost changes that this session has seen. We find out by opening a temporary session. A
    * quorum must commit its creation, so the server that accepts it is up to date, and not merely lagging behind.
    */
-  private async hasGoneBack(endpoint: string): Promise<boolean> {
+  private async hasLostData(endpoint: string): Promise<boolean> {
     const options = { ...this.connectionOptions, lastZxid: 0, onEvent() {}, onClose() {} };
     try {
       const { connection } = await ClientConnection.open(endpoint, options);

@@ -18,7 +18,7 @@ import {
 } from "@quorate/zookeeper/client";
 
 import { checkKey, type Entry, type Keys, textOf } from "../keys.ts";
-import type { State } from "../service.ts";
+import type { State } from "../backend.ts";
 import type { Caller } from "./session.ts";
 
 /** A node in the tree. It has no data if it is only a directory. */

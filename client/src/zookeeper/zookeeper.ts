@@ -1,5 +1,5 @@
 /**
- * Implements the client's `Service` on a ZooKeeper ensemble. ZooKeeper stores no history, so it supports live maps, but
+ * Implements the client's `Backend` on a ZooKeeper ensemble. ZooKeeper stores no history, so it supports live maps, but
  * not watches that report every change.
  */
 
@@ -9,6 +9,7 @@ import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeep
 import type { Keys } from "../keys.ts";
 import type { LockStatus, Place } from "../queue.ts";
 import type {
+  Backend,
   Batch,
   ClusterMember,
   Commit,
@@ -16,10 +17,9 @@ import type {
   LiveOptions,
   LockRequest,
   OnFailure,
-  Service,
   Session,
   State,
-} from "../service.ts";
+} from "../backend.ts";
 import { commit } from "./changes.ts";
 import { ZooKeeperLease } from "./lease.ts";
 import { breakLock, OwnEntry, queuePath, readLocks } from "./lock-queue.ts";
@@ -35,7 +35,7 @@ const SESSION_MS = 10_000;
 const RETRY_MS = 1000;
 const READ = { mayRepeat: true };
 
-export class ZooKeeper implements Service {
+export class ZooKeeper implements Backend {
   readonly hasSnapshots = false;
   private readonly leased: SharedSessions;
   private readonly session: EnsembleSession;
@@ -78,7 +78,7 @@ export class ZooKeeper implements Service {
     );
   }
 
-  async *follow(prefix: string, { signal, limit, trouble }: LiveOptions): AsyncGenerator<State, void, undefined> {
+  async *follow(prefix: string, { signal, limit, outageLog }: LiveOptions): AsyncGenerator<State, void, undefined> {
     const directory = directoryOf(this.session, prefix);
     let isFirst = true;
     const isOver = (): boolean => signal.aborted;
@@ -92,12 +92,12 @@ export class ZooKeeper implements Service {
         const caller = this.session.within(isFirst ? limit : undefined);
         expectOk(await caller.call(watchTree(directory), options));
         yield await readState(caller, { prefix });
-        trouble.succeeded();
+        outageLog.succeeded();
         isFirst = false;
         await event;
       } catch (error) {
         if (isFirst || !(error instanceof QuorateError)) throw error;
-        if (!isOver()) trouble.failed(error);
+        if (!isOver()) outageLog.failed(error);
         await pause(RETRY_MS, { signal, isBackground: true });
       }
     }

@@ -4,13 +4,13 @@ import type { ClientTls } from "@quorate/calls";
 import { type Server, withLogin } from "@quorate/postgres";
 
 import type { Addresses } from "./addresses.ts";
-import { deferredService } from "./deferred-service.ts";
+import { deferredBackend } from "./deferred-backend.ts";
 import type { Link } from "./etcd/endpoints.ts";
-import type { Service } from "./service.ts";
+import type { Backend } from "./backend.ts";
 import type { Store } from "./store/store.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
-export interface ServiceOptions {
+export interface BackendOptions {
   readonly tls?: ClientTls | undefined;
   readonly user?: string | undefined;
   readonly password?: string | undefined;
@@ -19,40 +19,40 @@ export interface ServiceOptions {
   readonly link?: Link | undefined;
 }
 
-export function serviceAt(
+export function backendAt(
   { protocol, endpoints, isSecure, chroot, servers = [], isDefault }: Addresses,
-  { user, password, timeoutMs, link, ...options }: ServiceOptions,
-): Service {
+  { user, password, timeoutMs, link, ...options }: BackendOptions,
+): Backend {
   const tls = options.tls ?? (isSecure ? {} : undefined);
   const common = { endpoints, tls, user, password, timeoutMs };
   switch (protocol) {
     case "etcd": {
       // Reading the schemas of etcd's messages takes longer than loading all the rest of the client.
       const loading = import("./etcd/etcd.ts").then(({ Etcd }) => new Etcd({ ...common, link, isDefault }));
-      return deferredService(loading, true);
+      return deferredBackend(loading, true);
     }
     case "zookeeper":
       return new ZooKeeper({ ...common, chroot });
     case "postgres": {
       const logins = servers.map((server) => withLogin(server, common));
       const useTimeline = options.useTimeline ?? servers.every(usesTimeline);
-      return serviceOn(
+      return backendOn(
         import("./store/postgres.ts").then(({ PostgresStore }) => new PostgresStore(logins, timeoutMs, useTimeline)),
         timeoutMs,
       );
     }
     case "memory":
-      return serviceOn(
+      return backendOn(
         import("./store/memory.ts").then(({ MemoryStore }) => new MemoryStore(endpoints[0]!)),
         timeoutMs,
       );
   }
 }
 
-function serviceOn(loading: Promise<Store>, timeoutMs: number): Service {
-  const both = Promise.all([import("./store/store-service.ts"), loading]);
-  return deferredService(
-    both.then(([{ StoreService }, store]) => new StoreService(store, timeoutMs)),
+function backendOn(loading: Promise<Store>, timeoutMs: number): Backend {
+  const both = Promise.all([import("./store/store-backend.ts"), loading]);
+  return deferredBackend(
+    both.then(([{ StoreBackend }, store]) => new StoreBackend(store, timeoutMs)),
     true,
   );
 }

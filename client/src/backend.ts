@@ -7,7 +7,7 @@ import type { Limit } from "@quorate/calls";
 
 import type { Entry, Keys } from "./keys.ts";
 import type { LockStatus, Mode, Place } from "./queue.ts";
-import type { Trouble } from "./trouble.ts";
+import type { OutageLog } from "./outage-log.ts";
 
 /** The result of reading a key or a prefix. */
 export interface State {
@@ -76,7 +76,7 @@ export interface LiveOptions {
   /** Limits the wait for the first result. */
   readonly limit: Limit | undefined;
   /** Is told of the failures after the first result, and of the reads that succeed. */
-  readonly trouble: Trouble;
+  readonly outageLog: OutageLog;
 }
 
 export interface ClusterMember {
@@ -117,7 +117,7 @@ export interface Session {
  * A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. A method that is
  * given a `limit` sends no further request once that limit has been reached.
  */
-export interface Service {
+export interface Backend {
   /** Whether {@link read} can return the state of an earlier revision. */
   readonly hasSnapshots: boolean;
   /**

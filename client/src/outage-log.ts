@@ -8,7 +8,7 @@ import type { Log } from "@quorate/net/log";
 export const REPEAT_MS = 60_000;
 
 /** Logs that a background activity keeps failing, at most once a minute, and then that it has recovered. */
-export class Trouble {
+export class OutageLog {
   private readonly logger: Log;
   private readonly activity: string;
   private warnedAt = -Infinity;

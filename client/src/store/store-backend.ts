@@ -1,10 +1,11 @@
-/** Implements the client's `Service` on a store, which is PostgreSQL or memory. */
+/** Implements the client's `Backend` on a store, which is PostgreSQL or memory. */
 
 import { atMost, hasCode, type Limit, pause, QuorateError } from "@quorate/calls";
 
 import { type Entry, bytesOfValue, type Keys, textOf } from "../keys.ts";
 import { type LockStatus, type Place, RELEASE_MS, statusOf } from "../queue.ts";
 import type {
+  Backend,
   Batch,
   Change,
   ClusterMember,
@@ -14,12 +15,11 @@ import type {
   LiveOptions,
   LockRequest,
   OnFailure,
-  Service,
   Session,
   State,
-} from "../service.ts";
+} from "../backend.ts";
 import { keepProcessRunning, orAborted } from "../signals.ts";
-import type { Trouble } from "../trouble.ts";
+import type { OutageLog } from "../outage-log.ts";
 import { lostLease } from "../validity.ts";
 import { Commits } from "./commits.ts";
 import {
@@ -40,7 +40,7 @@ import { Watches } from "./watches.ts";
 
 const RETRY_MS = 1000;
 
-export class StoreService implements Service {
+export class StoreBackend implements Backend {
   readonly hasSnapshots = true;
   private readonly store: Store;
   private readonly watches: Watches;
@@ -129,8 +129,8 @@ export class StoreService implements Service {
     return this.store.call("break", { name: hexOf(name) }, { limit });
   }
 
-  /** @param trouble - Is told of outages, which the watch outlasts once it has begun. */
-  async *watch(keys: Keys, options: FollowOptions, trouble?: Trouble): AsyncGenerator<Batch, void, undefined> {
+  /** @param outageLog - Is told of outages, which the watch outlasts once it has begun. */
+  async *watch(keys: Keys, options: FollowOptions, outageLog?: OutageLog): AsyncGenerator<Batch, void, undefined> {
     const { signal, isBackground = false } = options;
     const range = rangeOf(keys);
     let request = { ...range, after: options.after };
@@ -146,10 +146,10 @@ export class StoreService implements Service {
       } catch (error) {
         if (isOver()) return;
         if (!hasBegun || !(error instanceof QuorateError) || error.code !== "unavailable") throw error;
-        trouble?.failed(error);
+        outageLog?.failed(error);
         continue;
       }
-      trouble?.succeeded();
+      outageLog?.succeeded();
       const { revision, rows, next } = page;
       for (const row of rows) unfinished.push(changeOf(row));
       yield {
@@ -170,7 +170,7 @@ export class StoreService implements Service {
 
   async *follow(
     prefix: string,
-    { signal, limit, trouble }: LiveOptions,
+    { signal, limit, outageLog }: LiveOptions,
   ): AsyncGenerator<State | Batch, void, undefined> {
     const background = { signal, isBackground: true };
     let state: State | undefined = await this.readPages({ prefix }, undefined, { signal, limit });
@@ -178,11 +178,11 @@ export class StoreService implements Service {
       try {
         state ??= await this.readPages({ prefix }, undefined, background);
         yield state;
-        yield* this.watch({ prefix }, { ...background, after: state.revision }, trouble);
+        yield* this.watch({ prefix }, { ...background, after: state.revision }, outageLog);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         if (hasCode(error, "compacted")) continue;
-        trouble.failed(error);
+        outageLog.failed(error);
         await pause(RETRY_MS, background);
       }
     }

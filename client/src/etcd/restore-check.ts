@@ -15,7 +15,7 @@ import type { KeyRange } from "./messages.ts";
 import { RANGE } from "./range.ts";
 
 /** What the first key of `range` looked like when the watch last reported a change. */
-export interface Witness {
+export interface KeySample {
   readonly range: KeyRange;
   /** The first key and its value, or undefined if the range was empty. */
   readonly first: KeyValueMessage | undefined;
@@ -24,7 +24,7 @@ export interface Witness {
 /** The value of `EventMessage.type` for a key that was set. */
 export const PUT = 0;
 
-export function witnessOf({ type, kv }: EventMessage): Witness {
+export function sampleOf({ type, kv }: EventMessage): KeySample {
   const range = { key: kv!.key, rangeEnd: new Uint8Array(0) };
   return { range, first: type === PUT ? kv : undefined };
 }
@@ -33,12 +33,12 @@ export function witnessOf({ type, kv }: EventMessage): Witness {
  * Reads the first key of a range at a revision. The result is `future` if the cluster has not reached that revision, and
  * `compacted` if it no longer stores it.
  */
-export async function readWitness(
+export async function readSample(
   endpoints: Endpoints,
   range: KeyRange,
   revision: number,
   options: CallOptions,
-): Promise<Witness | "future" | "compacted"> {
+): Promise<KeySample | "future" | "compacted"> {
   try {
     const { kvs } = await endpoints.call(RANGE, { ...range, revision, limit: 1 }, options);
     return { range, first: kvs[0] };
@@ -49,7 +49,7 @@ export async function readWitness(
   }
 }
 
-export function agree({ first: a }: Witness, { first: b }: Witness): boolean {
+export function agree({ first: a }: KeySample, { first: b }: KeySample): boolean {
   if (a === undefined || b === undefined) return a === b;
   const isSameKey = Buffer.compare(a.key, b.key) === 0;
   return isSameKey && a.modRevision === b.modRevision && Buffer.compare(a.value, b.value) === 0;
