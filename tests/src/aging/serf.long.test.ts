@@ -9,7 +9,7 @@ const PERIODS = 100;
 /** Events and queries in a period. After the first twenty periods, the agents' buffers of 512 recent ones are full. */
 const MESSAGES = 30;
 
-test("Serf does not grow", async (t) => {
+test("Serf's memory stays bounded", async (t) => {
   const agents: SerfAgent[] = [];
   t.after(() => Promise.all(agents.map((agent) => agent.close({ timeoutMs: 0 }))));
   // Gossip must keep up with the messages, or its queues would grow until they reach their limit. A period's messages take about
