@@ -458,9 +458,8 @@ export class Admission implements Process<AdmissionVocabulary> {
   protected doVotersAgree(): boolean {
     const { cluster, diskId, memberships } = this.state;
     const agreeing = this.trusted.filter((each) => isSame(each.memberships, memberships));
-    return this.voters.every(
-      (id) => id === diskId || !hasHadDisk(cluster!, id) || agreeing.some((each) => each.diskId === id),
-    );
+    const others = this.voters.filter((id) => id !== diskId && hasHadDisk(cluster!, id));
+    return others.every((id) => agreeing.some((each) => each.diskId === id));
   }
 
   protected membersOfNewGroup(): Configuration {
