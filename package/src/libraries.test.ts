@@ -66,7 +66,7 @@ test("hybrid stamps increase across steps of the clock, an overflow of the count
 
 const SHOP = map({ stock: mapOf(counter), tags: set.string, title: lww.string });
 
-test("news arrives through a third replica, and equal versions have equal values", () => {
+test("changes arrive through a third replica, and equal versions have equal values", () => {
   for (const names of orders(["a", "b", "c"])) {
     const [first, relay, last] = names.map((name) => {
       const replica = new Replica(SHOP, name);
@@ -141,7 +141,7 @@ test("formatting is the same from updates in any order, twice, or merged", () =>
   }
 });
 
-test("a stored copy can remove, and others merge the removal", () => {
+test("a replica that was restored from its encoding can remove an element, and others merge the removal", () => {
   const first = new Replica(set.string, "a");
   first.mutate((all) => all.add("x"));
   const restored = Replica.decode(set.string, "b", first.encode());
@@ -190,7 +190,7 @@ test("an old version ignores later edits, and undoing everything restores it", (
   assert.deepEqual(text.toDelta(), old.toDelta());
 });
 
-test("sides that declared each other failed reunite, and a quick restart shows its new tags", () => {
+test("the two sides of a partition reunite after declaring each other failed, and a restarted member's new tags spread", () => {
   const nodes = ["a", "b", "c", "d"];
   let release = "1";
   const create = (name: string) => new Serf(serfDefaults(lan({ name, wire: plainWire }), { tags: { release } }));

@@ -150,7 +150,7 @@ test("a caller's other mistakes are a TypeError or a RangeError", () => {
   for (const [kind, mistake] of mistakes) assert.throws(mistake, kind, String(mistake));
 });
 
-test("a call without options rejects them", () => {
+test("a call that takes no options rejects an options argument", () => {
   const [running, replica, doc] = [new lab.Simulation(simulation), new Replica(counter, "a"), new Doc({ client: 1 })];
   const more = { wipe: true } as never;
   const calls: readonly (() => unknown)[] = [

@@ -52,8 +52,8 @@ test("an isolated client loses its lock to another, and works again after the ne
   await cluster.heal();
   assert.equal(await q.get("a"), undefined);
 
-  await using stranger = connect(cluster.endpoints);
-  await assert.rejects(cluster.isolate(stranger), { name: "TypeError", message: /this cluster's connect/ });
+  await using foreign = connect(cluster.endpoints);
+  await assert.rejects(cluster.isolate(foreign), { name: "TypeError", message: /this cluster's connect/ });
 });
 
 test("isolate also breaks a connection that is older than the last heal", async (t) => {
@@ -64,7 +64,7 @@ test("isolate also breaks a connection that is older than the last heal", async 
   await assert.rejects(q.get("a", { timeoutMs: 500 }), { code: "unavailable" });
 });
 
-test("a crashed node is replaced, and comes back with its data and its addresses", async (t) => {
+test("a crashed leader is replaced, and comes back with its data and its addresses", async (t) => {
   const { cluster, q } = await start(t);
   await q.put("a", "1");
   const first = await cluster.leader();

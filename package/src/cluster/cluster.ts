@@ -93,8 +93,8 @@ export class Cluster {
       : undefined;
     this.checkOpen();
     const cluster = names.map((name) => `${name}=127.0.0.1:0`).join(",");
-    const onLeader = (leadership: Leadership): void => this.learn(leadership);
-    const onListening = (node: TestNode): void => this.locate(node);
+    const onLeader = (leadership: Leadership): void => this.onLeadership(leadership);
+    const onListening = (node: TestNode): void => this.exchangeAddresses(node);
     for (const name of names) {
       const dataDir = path.join(directory, name);
       mkdirSync(dataDir, { recursive: true });
@@ -353,7 +353,7 @@ export class Cluster {
   private async launch(name: string): Promise<void> {
     const node = this.node(name);
     await node.start();
-    this.locate(node);
+    this.exchangeAddresses(node);
     if (this.sides.size > 0) await this.separate(name);
   }
 
@@ -367,7 +367,7 @@ export class Cluster {
   }
 
   /** Tells the other nodes this node's ports, and tells this node theirs. */
-  private locate(node: TestNode): void {
+  private exchangeAddresses(node: TestNode): void {
     for (const other of this.byName.values()) {
       if (other === node || !other.isRunning) continue;
       other.locate(node.name, node.addresses);
@@ -375,7 +375,7 @@ export class Cluster {
     }
   }
 
-  private learn(leadership: Leadership): void {
+  private onLeadership(leadership: Leadership): void {
     const { group, term, leader } = leadership;
     const known = this.leaderships.get(group);
     if (known !== undefined && known.term > term) return;

@@ -158,7 +158,7 @@ test("a start needs exactly one place for the log, and refuses the options that 
   await assert.rejects(Documents.start({ database, signal: AbortSignal.timeout(50) }), { code: "cancelled" });
 });
 
-test("a process starts only with hooks that a valid line of its data directory allows", async (t) => {
+test("Documents starts only with the hooks that the file document-hooks in its data directory allows", async (t) => {
   const dataDir = await newDirectory(t);
   const start = async (hooks: object) => (await Documents.start({ dataDir, ...hooks })).close();
   await start({});
@@ -176,7 +176,7 @@ test("deleting a missing document does nothing", async (t) => {
   assert.equal(await documents.content().text("missing"), undefined);
 });
 
-test("a replacement waits for a free call of the hook for as long as its timeoutMs allows", async (t) => {
+test("when the limit on concurrent hook calls is reached, replace waits for as long as its timeoutMs allows", async (t) => {
   let failures = 0;
   await using documents = await Documents.start({
     dataDir: await newDirectory(t),

@@ -21,7 +21,7 @@ export interface DocumentsOptions<Context = unknown>
    * up to four connections of our own. Any number of instances can share it, and need neither disks nor `members`.
    */
   readonly database?: string | PostgresPool | undefined;
-  /** In place of a `database`: the directory for this node's copy of the log, on a disk that lasts. */
+  /** The directory for this node's replica of the log, on a persistent disk. Use it instead of `database`. */
   readonly dataDir?: string | undefined;
   /** This instance's name, which is one of `members`. Default `n1`. */
   readonly name?: string | undefined;
@@ -50,7 +50,7 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
   if (database === undefined) {
     if (dataDir === undefined) {
       throw new TypeError(
-        "documents need a place for their log: pass `database`, the address of a PostgreSQL database, or `dataDir`, a directory on a disk that lasts",
+        "documents need a place for their log: pass `database`, the address of a PostgreSQL database, or `dataDir`, a directory on a persistent disk",
       );
     }
     const node = new Embedded({ ...options, dataDir, name, services: ["documents"] });
@@ -80,11 +80,11 @@ function checkedFlags(options: DocumentsOptions): object {
     throw new TypeError("`database` must be a postgres:// address, or a Pool of pg");
   }
   checkOptionNames(flags, Object.fromEntries(Object.keys(service.settings).map((flag) => [flag, true])), "flags");
-  const rival =
+  const conflicting =
     NODE_OPTIONS.find((each) => options[each] !== undefined) ?? NODE_FLAGS.find((each) => flags[each] !== undefined);
-  if (rival === undefined) return flags;
+  if (conflicting === undefined) return flags;
   throw new TypeError(
-    `\`${rival}\` is for the members of a cluster, and has no effect with \`database\`: leave one of them out`,
+    `\`${conflicting}\` is for the members of a cluster, and has no effect with \`database\`: leave one of them out`,
   );
 }
 

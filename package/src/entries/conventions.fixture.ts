@@ -397,7 +397,7 @@ export function testConventions(): void {
       return checkObject(each);
     });
   }
-  void test("a call without options rejects them", async (t) => {
+  void test("a call that takes no options rejects an options argument", async (t) => {
     t.after(cleanUp);
     const more = { signal: AbortSignal.abort() } as never;
     const [node, mesh] = [OPENERS["Node.constructor"]({}), kept(await OPENERS["Mesh.join"]({}))];

@@ -8,8 +8,8 @@ import type { Requests } from "./requests.ts";
 
 /** Pause before a membership change or a leadership transfer is retried. */
 const RETRY_MS = 100;
-/** The reasons to refuse a change that pass by themselves, besides those that `publicError` knows. */
-const PASSING: ReadonlySet<ChangeProblem> = new Set(["outdated", "lagging"]);
+/** The transient reasons to refuse a change, besides those that `publicError` knows. */
+const TRANSIENT: ReadonlySet<ChangeProblem> = new Set(["outdated", "lagging"]);
 
 export class Administration {
   private readonly group: Group<number>;
@@ -97,9 +97,9 @@ export class Administration {
       try {
         return await attempt(left);
       } catch (cause) {
-        const isPassing =
-          cause instanceof HostError && cause.data.code === "changeRefused" && PASSING.has(cause.data.problem);
-        const error = isPassing
+        const isTransient =
+          cause instanceof HostError && cause.data.code === "changeRefused" && TRANSIENT.has(cause.data.problem);
+        const error = isTransient
           ? new QuorateError("unavailable", cause.message, "never", { cause })
           : publicError(cause);
         if (!(error instanceof QuorateError)) throw error;

@@ -11,7 +11,7 @@ import { QuorateError } from "@quorate/calls";
 import type { Applied, ExternalState, PendingDigest, SnapshotSink, StateMachine } from "@quorate/consensus";
 import { type Codec, crc32c, decode, invariant, messageOf, uint } from "@quorate/kernel";
 
-import { type Caller, type CommandJob, isThenable, Jobs } from "./jobs.ts";
+import { type ResultReceiver, type CommandJob, isThenable, Jobs } from "./jobs.ts";
 import { jsonCommands } from "./json-commands.ts";
 import {
   checkedChunk,
@@ -189,7 +189,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * because the replica answers each command before it hands over the next (replica-S13). Returns false if there will
    * be no result, because the application receives the command only as part of a snapshot.
    */
-  claim(position: number, caller: Caller): boolean {
+  claim(position: number, caller: ResultReceiver): boolean {
     if (position <= this.storedPosition) {
       // The failure closes the replica, which then rejects the call with the reason.
       this.failAsForeign(position - 1);

@@ -2,7 +2,7 @@
 
 import { atMost, type CallOptions, cancelled, QuorateError } from "@quorate/calls";
 
-import type { Caller } from "./jobs.ts";
+import type { ResultReceiver } from "./jobs.ts";
 
 /** Interval at which deadlines are checked. A timer for each call would cost as much as replicating its command. */
 const SWEEP_MS = 50;
@@ -11,7 +11,7 @@ const ADVICE = "check that a majority of the members is running and connected, a
 /** The outcome to report if a call fails. A read never has an effect, but a command may still be applied. */
 type Outcome = QuorateError["outcome"];
 
-export class Call implements Caller {
+export class Call implements ResultReceiver {
   outcome: Outcome;
   readonly timeoutMs: number;
   /**

@@ -17,7 +17,7 @@ const OVERLOAD_BYTES = 32 << 20;
 const SLICE_MS = 5;
 
 /** A caller on this member that is waiting for a command's result. */
-export interface Caller {
+export interface ResultReceiver {
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
@@ -27,7 +27,7 @@ export interface CommandJob {
   readonly position: number;
   readonly version: number;
   readonly bytes: Uint8Array;
-  caller: Caller | undefined;
+  caller: ResultReceiver | undefined;
 }
 
 export type Job =

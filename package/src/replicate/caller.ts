@@ -23,7 +23,7 @@ const RESEND_MS = 200;
 const LONGEST_RESEND_MS = 6400;
 export const STOPPED = "the node has stopped";
 
-export interface CallerLinks {
+export interface CallerHooks {
   /** Returns this instance's receipt from the committed state: its last executed request, with the answers. */
   readonly receipt: () => Receipt | undefined;
   /** Sends a request to the leader, which may be this instance. Returns false if no leader is known. */
@@ -39,12 +39,14 @@ interface Queued {
 }
 
 /** The request that is in flight. It contains the commands of the oldest calls. */
-interface Current {
+interface InFlightRequest {
   readonly id: string;
-  readonly members: readonly Queued[];
-  /** The commands of `members`. The array is shared with the request's pending retries, which so learn of a withdrawal. */
+  readonly batch: readonly Queued[];
+  /**
+   * The commands of `batch`. The array is shared with the request's pending retries, which so learn of a withdrawal.
+   */
   readonly commands: string[];
-  /** Number of calls in `members` that have not given up. */
+  /** Number of calls in `batch` that have not given up. */
   waiting: number;
   /**
    * The id of this instance's receipt at the time when this request was last sent. A receipt is the replicated record
@@ -56,19 +58,19 @@ interface Current {
 }
 
 export class Caller {
-  private readonly links: CallerLinks;
+  private readonly hooks: CallerHooks;
   private readonly calls: Calls;
   /** The calls that are in no request yet, oldest first. Some of them may have given up. */
   private readonly queue: Queued[] = [];
-  private current: Current | undefined;
+  private current: InFlightRequest | undefined;
   private timer: NodeJS.Timeout | undefined;
   private isUpdateDue = false;
   private isClosed = false;
 
   /** @param timeoutMs - The timeout of a call that has none of its own. */
-  constructor(links: CallerLinks, timeoutMs: number) {
-    this.links = links;
-    this.calls = new Calls(timeoutMs, (at) => this.withdraw(at), links.advice);
+  constructor(hooks: CallerHooks, timeoutMs: number) {
+    this.hooks = hooks;
+    this.calls = new Calls(timeoutMs, (at) => this.withdraw(at), hooks.advice);
   }
 
   execute(given: unknown, options?: CallOptions): Promise<unknown> {
@@ -102,15 +104,15 @@ export class Caller {
     const { current } = this;
     if (current === undefined || this.settle(current)) return this.wake();
     const { id, commands, resendMs } = current;
-    const after = this.links.receipt()?.id ?? "";
+    const after = this.hooks.receipt()?.id ?? "";
     clearTimeout(this.timer);
     this.timer = setTimeout(() => {
       current.resendMs = Math.min(2 * resendMs, LONGEST_RESEND_MS);
       this.resend();
     }, resendMs);
-    if (!this.links.send({ id, after, commands })) return;
+    if (!this.hooks.send({ id, after, commands })) return;
     current.after = after;
-    for (const { call } of current.members) call.outcome = "unknown";
+    for (const { call } of current.batch) call.outcome = "unknown";
   }
 
   /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. */
@@ -132,28 +134,21 @@ export class Caller {
       // Each request names our current receipt (the record of our last executed request), and runs only if that is
       // still current. It no longer is, because an older request took effect or this instance caught up. So send the
       // request again with the new receipt's id.
-      if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? "")) this.resend();
+      if (current.after !== undefined && current.after !== (this.hooks.receipt()?.id ?? "")) this.resend();
       return;
     }
-    const members: Queued[] = [];
+    const batch: Queued[] = [];
     let [taken, bytes] = [0, 0];
-    while (taken < queue.length && members.length < BATCH_CALLS && bytes < BATCH_BYTES) {
+    while (taken < queue.length && batch.length < BATCH_CALLS && bytes < BATCH_BYTES) {
       const next = queue[taken++]!;
       if (!next.call.isWaiting) continue;
-      next.call.request = members.push(next) - 1;
+      next.call.request = batch.push(next) - 1;
       bytes += next.command.length;
     }
     queue.splice(0, taken);
-    if (members.length === 0) return;
-    const commands = members.map(({ command }) => command);
-    this.current = {
-      id: randomUUID(),
-      members,
-      commands,
-      waiting: members.length,
-      after: undefined,
-      resendMs: RESEND_MS,
-    };
+    if (batch.length === 0) return;
+    const commands = batch.map(({ command }) => command);
+    this.current = { id: randomUUID(), batch, commands, waiting: batch.length, after: undefined, resendMs: RESEND_MS };
     this.resend();
   }
 
@@ -161,17 +156,17 @@ export class Caller {
    * If the request's answers have been committed, resolves its calls and returns true. If only some of its commands
    * were executed, the rest go into the next request.
    */
-  private settle({ id, members }: Current): boolean {
-    const receipt = this.links.receipt();
+  private settle({ id, batch }: InFlightRequest): boolean {
+    const receipt = this.hooks.receipt();
     if (receipt?.request !== id) return false;
     this.end();
     for (const [at, answer] of receipt.answers.entries()) {
-      const { call } = members[at]!;
+      const { call } = batch[at]!;
       if ("error" in answer) call.reject(new QuorateError("refused", answer.error));
       // Copy the result, because it is part of the replicated state, which the application must not change.
       else call.resolve(jsonCopy(answer.result, []));
     }
-    const rest = members.slice(receipt.answers.length);
+    const rest = batch.slice(receipt.answers.length);
     for (const { call } of rest) [call.outcome, call.request] = ["never", undefined];
     this.queue.unshift(...rest);
     return true;

@@ -43,7 +43,7 @@ export type Message =
 
 export type Send = (to: NodeId, message: Message) => void;
 
-type Words = VocabularyOf<{
+type RelayVocabulary = VocabularyOf<{
   Message: Message;
   Request: { readonly to: NodeId; readonly message: Message };
   Response: "sent";
@@ -73,15 +73,15 @@ const noRecords: Codec<never> = {
   },
 };
 
-class Relay implements Process<Words> {
+class Relay implements Process<RelayVocabulary> {
   onStart(): void {}
 
-  onRequest(ctx: Context<Words>, id: RequestId, { to, message }: Words["Request"]): void {
+  onRequest(ctx: Context<RelayVocabulary>, id: RequestId, { to, message }: RelayVocabulary["Request"]): void {
     ctx.sendEagerly(to, message);
     ctx.replyEagerly(id, "sent");
   }
 
-  onMessage(ctx: Context<Words>, _from: NodeId, message: Message): void {
+  onMessage(ctx: Context<RelayVocabulary>, _from: NodeId, message: Message): void {
     ctx.outputEagerly(message);
   }
 }
@@ -92,7 +92,7 @@ export function hostForwarding(
   onError: (error: unknown) => void,
   onMessage: (message: Message) => void,
 ): Send {
-  const driver = node.host<Words>({
+  const driver = node.host<RelayVocabulary>({
     group: PROCESS_ID,
     name: "forwarded commands",
     process: new Relay(),

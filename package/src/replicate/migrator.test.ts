@@ -12,7 +12,7 @@ import { LargeObject, toJson } from "./json/stored.ts";
 import { type CheckedMachine, checkedMachine } from "./machine.ts";
 import { PATIENCE_MS, PIECE_LENGTH } from "./migrator.ts";
 
-/** It makes the new state take three pieces, and the first piece end between the two halves of a character. */
+/** This text makes the new state take three pieces, and the first piece end between the two halves of a character. */
 const PADDING = `x${"😀".repeat(PIECE_LENGTH)}`;
 const OLD = checkedMachine({ initial: [] as string[], apply: (lines, line: string) => lines.push(line) });
 
@@ -88,7 +88,7 @@ async function worldWithState(t: TestContext): Promise<World> {
   return world;
 }
 
-test("a migration runs once, although the others are always first and two instances want to run it", async (t) => {
+test("a migration runs once, although an old instance keeps writing and two new instances want to run it", async (t) => {
   const world = await worldWithState(t);
   world.execute("a", "before");
   await turn();

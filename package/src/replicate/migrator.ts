@@ -47,7 +47,7 @@ export class Migrator {
   private patienceMs = PATIENCE_MS;
   /** The id of the last step of the migration that is under way, by whichever instance. */
   private lastStep: string | undefined;
-  /** It runs for as long as we wait for that migration's next step. */
+  /** The timeout for that migration's next step. It is undefined while we are not waiting for one. */
   private timer: NodeJS.Timeout | undefined;
   private isRunning = false;
   private isClosed = false;

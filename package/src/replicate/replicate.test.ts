@@ -30,7 +30,7 @@ const adding = (step: number): JsonMachine<{ n: number }, null, number> => ({
   apply: (state) => (state.n += step),
 });
 
-test("a command that fails, or makes what JSON does not preserve, is refused and changes nothing", async (t) => {
+test("a command that fails, or creates a value that JSON does not preserve, is refused and changes nothing", async (t) => {
   const faults: readonly (readonly [RegExp, (list: unknown[]) => unknown])[] = [
     [/state\.list\.\d+ is a Set/, (list) => list.push(new Set([1]))],
     [/at is a Date/, (list) => list.push({ at: new Date() })],
@@ -204,7 +204,7 @@ test("change events have the changes of each command, and the state right after 
   assert.throws(() => on("changed" as never, () => {}), /on needs the event "change"/);
 });
 
-test("calls fail when the node stops, with an honest outcome", async (t) => {
+test("when the node stops, a sent command fails with the outcome unknown, and a queued one with never", async (t) => {
   const { execute, read, node } = await start(t, "stopping", adding(1));
   await execute(null);
   const sent = assert.rejects(execute(null), { code: "closed", outcome: "unknown" });

@@ -63,8 +63,8 @@ export class Runner {
    * and pause until the first one in this set has retried. Otherwise a busy leader would always come first, because it
    * learns of each commit before the others.
    */
-  private readonly losers = new Set<string>();
-  /** Limits how long we hold back our proposals for the first instance in `losers`. */
+  private readonly starved = new Set<string>();
+  /** Limits how long we hold back our proposals for the first instance in `starved`. */
   private turn: NodeJS.Timeout | undefined;
   /** Requests that we hold back during a migration, or while another instance has its turn to propose, by the sender's name. */
   private readonly held = new Map<string, () => void>();
@@ -91,7 +91,7 @@ export class Runner {
     // state, because it is either applied already or going to be rejected.
     for (const each of this.pending) if (each.parent === head.id) head = advance(head, each);
     if ((head.receipts.get(request.from)?.id ?? "") !== request.after) return;
-    const [first = request.from] = this.losers;
+    const [first = request.from] = this.starved;
     if (first !== request.from || this.migrator.holdsCommands) return void this.held.set(request.from, again);
     const { proposal, json } = detached(() => this.execute(head, request, isGuest));
     this.pending.add(proposal);
@@ -110,19 +110,19 @@ export class Runner {
     this.migrator.update();
     if (!("proposal" in event)) return;
     const { from, isGuest } = event.proposal;
-    const [first] = this.losers;
-    if (event.type === "accepted") this.losers.delete(from);
-    else if (isGuest) this.losers.add(from);
-    const [next] = this.losers;
+    const [first] = this.starved;
+    if (event.type === "accepted") this.starved.delete(from);
+    else if (isGuest) this.starved.add(from);
+    const [next] = this.starved;
     if (next !== first) this.beginTurn();
   }
 
   private beginTurn(): void {
     clearTimeout(this.turn);
-    const [first] = this.losers;
+    const [first] = this.starved;
     if (first !== undefined) {
       this.turn = setTimeout(() => {
-        this.losers.delete(first);
+        this.starved.delete(first);
         this.beginTurn();
       }, TURN_MS).unref();
     }
@@ -137,7 +137,7 @@ export class Runner {
 
   /** Runs as many of a request's commands as fit into one proposal. Each command sees the edits of the earlier ones. */
   private execute(head: Head, request: Request, isGuest: boolean): { proposal: Proposal; json: string } {
-    const steps: Step[] = [];
+    const steps: CommandOutcome[] = [];
     const endMs = performance.now() + BATCH_MS;
     let { root } = head;
     let bytes = 0;
@@ -159,7 +159,7 @@ export class Runner {
 }
 
 /** The outcome of running one command, before it is committed: its answer, and its edits to the state. */
-interface Step {
+interface CommandOutcome {
   readonly answer: Answer;
   readonly edits: readonly Edit[];
   readonly answerJson: string;
@@ -173,22 +173,22 @@ interface Step {
  * answer. That goes through the log too, because it depends on the state like any other result.
  * @param failure - Why this instance could not migrate the state.
  */
-function runCommand(machine: CheckedMachine, root: Root, command: string, failure: string | undefined): Step {
-  if (command === WITHDRAWN) return stepOf({ error: "the command was withdrawn" }, []);
+function runCommand(machine: CheckedMachine, root: Root, command: string, failure: string | undefined): CommandOutcome {
+  if (command === WITHDRAWN) return outcomeOf({ error: "the command was withdrawn" }, []);
   try {
     const draft = createDraft(root);
     // The cast is safe because the proxy has the same properties as `root`.
     const state = stateIn(draft.view as Root, machine, failure);
     const result = resultCopy(machine.apply(state, command === "" ? undefined : JSON.parse(command)));
-    const step = stepOf({ result }, draft.edits());
+    const step = outcomeOf({ result }, draft.edits());
     if (step.bytes <= COMMAND_BYTES) return step;
     throw new RangeError(`a command may change and return at most ${COMMAND_BYTES >> 20} MiB`);
   } catch (error) {
-    return stepOf({ error: messageOf(error).slice(0, BATCH_BYTES) }, []);
+    return outcomeOf({ error: messageOf(error).slice(0, BATCH_BYTES) }, []);
   }
 }
 
-function stepOf(answer: Answer, edits: readonly Edit[]): Step {
+function outcomeOf(answer: Answer, edits: readonly Edit[]): CommandOutcome {
   const [answerJson, editsJson] = [JSON.stringify(answer), JSON.stringify(edits)];
   const bytes = Buffer.byteLength(answerJson) + Buffer.byteLength(editsJson);
   return { answer, edits, answerJson, editsJson, bytes };

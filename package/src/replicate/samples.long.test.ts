@@ -18,7 +18,10 @@ testSamples("messages between instances of replicate", messages);
 
 type Shop = { orders: number[]; byId: Record<string, string>; coupons?: string[] };
 
-/** Its commands make every kind of edit and of answer, and containers that are too large for one row of a snapshot. */
+/**
+ * A machine whose commands make every kind of edit and of answer, and containers that are too large for one row of a
+ * snapshot.
+ */
 const FIRST: JsonMachine<Shop, number, number> = {
   initial: { orders: [], byId: {} },
   apply: ({ orders, byId }, count) => {

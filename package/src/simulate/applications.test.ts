@@ -168,7 +168,7 @@ test("each host has its own name, and a new process id and uptime at each start"
     assert.ok(starts[2]![2] < 10);
   }));
 
-test("a wrong clock makes the last write lose, until calm sets it right", async () => {
+test("a skewed clock makes the last write lose, until calm() corrects the clock", async () => {
   const writes =
     (isCalm: boolean): Body =>
     async ({ host, calm }) => {
@@ -185,7 +185,7 @@ test("a wrong clock makes the last write lose, until calm sets it right", async 
   await simulate({ faults: ["clock"] }, writes(true));
 });
 
-test("a clock drifts, but its host's timers never fire early by it, and a reliable host's clock is right", async () => {
+test("a clock drifts, but its host's timers never fire early by that clock, and a reliable host's clock is right", async () => {
   const seen = new Set<number>();
   await simulate({ seeds: 60, faults: ["clock"] }, async ({ hosts }) => {
     const wait = async () => {
@@ -254,7 +254,7 @@ test("timers keep Node's order, whatever their delay and their callback", () =>
     }),
   ));
 
-test("calm releases delayed messages, but not those that the test holds back", () =>
+test("calm() releases delayed messages, but not those that the test holds back", () =>
   simulate({ seeds: 50, faults: ["delay"] }, async ({ host, hosts, send, calm, network }) => {
     const received: unknown[] = [];
     for (const name of ["sink", "held"]) host(name, (self) => self.onMessage((message) => received.push(message)));
@@ -268,7 +268,7 @@ test("calm releases delayed messages, but not those that the test holds back", (
     assert.deepEqual(new Set(received), new Set([0, 1, 2, 3, 4]));
   }));
 
-test("calm releases delayed data on connections to the cluster", () =>
+test("calm() releases delayed data on connections to the cluster", () =>
   simulate({ seeds: 8, faults: ["delay"] }, async ({ cluster, host, calm }) => {
     const writer = host("writer", async () => {
       const q = cluster.connect();

@@ -60,13 +60,13 @@ const START_ADVICE =
 const REJECTION_ADVICE =
   'An unhandled rejection ends a real process. To treat it as a crash and search on, give the host the option { unhandledRejections: "crash" }. Only if the promise is the start of a server, such as a call of bootstrap(), pass { listens: true } instead.';
 
-type Replay = "same" | "similar" | "different" | "spoiled";
+type Replay = "same" | "similar" | "different" | "leakedState";
 
 const REPLAYS: Record<Replay, readonly string[]> = {
   same: [],
   similar: [`The seed failed in the same way when it was repeated, but its timing differed. ${STATE_ADVICE}`],
   different: [`The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`],
-  spoiled: [
+  leakedState: [
     "A seed that passed earlier now fails too, so a run has left something behind, such as a crashed host's transaction in a fake database. Create such state inside the test's function, or use the postgres option.",
   ],
 };

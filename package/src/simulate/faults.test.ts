@@ -101,7 +101,7 @@ test("a host that serves HTTP is crashed although its function has returned", as
   assert.ok(hasRestarted);
 });
 
-test("I/O is quick again after calm", () =>
+test("I/O is quick again after calm()", () =>
   simulate({ seeds: 20, faults: ["slow-io"] }, async ({ calm }) => {
     for (let i = 0; i < 10; i++) await io();
     calm();
@@ -147,7 +147,7 @@ test("a client that is cut off does not learn at once that its server has crashe
     assert.equal(Math.floor((Date.now() - before) / 1000), 10);
   }));
 
-test("clocks no longer drift after calm", () =>
+test("clocks no longer drift after calm()", () =>
   simulate({ seeds: 30, faults: ["clock"] }, async ({ host, call, calm }) => {
     host("worker", (self) => self.onMessage(() => Date.now()));
     for (let i = 0; i < 10; i++) await call("worker", "time");
@@ -157,7 +157,7 @@ test("clocks no longer drift after calm", () =>
     assert.ok(Math.abs(Date.now() - workerMs) < 100);
   }));
 
-test("calm also drops the delays that have not hit a message yet", () =>
+test("calm() also drops the delays that have not hit a message yet", () =>
   simulate({ seeds: 30, faults: ["delay"] }, async ({ host, call, calm }) => {
     host("worker", (self) => self.onMessage(() => "pong"));
     for (let i = 0; i < 10; i++) await sleep(10);
@@ -172,7 +172,7 @@ test("a request carries the Host header of its URL", () =>
     assert.equal(await response.text(), "bank:8080");
   }));
 
-test("calm gives back the time that a slow clock has lost", () =>
+test("calm() gives back the time that a slow clock has lost", () =>
   simulate({ seeds: 30, faults: ["clock"] }, async ({ host, call, calm }) => {
     host("worker", (self) => {
       self.onMessage(() => Date.now());

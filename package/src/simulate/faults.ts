@@ -40,7 +40,7 @@ interface Anchor {
 }
 
 /** A fault that has begun, with what is needed to inject it again. */
-export interface Listed {
+export interface RecordedFault {
   readonly fault: Fault;
   /** The faults of a run are numbered in the order in which they began. */
   readonly number: number;
@@ -55,7 +55,7 @@ export interface Listed {
 export type Timing = "time" | "anchor";
 
 /** A fault that had an effect, with its description. */
-export interface Injected extends Listed {
+export interface InjectedFault extends RecordedFault {
   readonly text: string;
 }
 
@@ -74,7 +74,7 @@ const DRIFT_PERMILLE = 10;
 const LATENESS_MS = [2, 5, 20];
 
 export class Faults {
-  readonly injected: Injected[] = [];
+  readonly injected: InjectedFault[] = [];
   private readonly world: World;
   /** The functions that end the faults in progress. */
   private readonly active = new Map<Fault, () => void>();
@@ -109,12 +109,12 @@ export class Faults {
    * some of the kinds, because faults mask each other (swarm testing, Groce et al. 2012).
    */
   injectRandomly(kinds: readonly FaultKind[]): void {
-    const disrupt = this.randomDisruptions(kinds.filter((kind) => !isOfTime(kind) && kind !== "reset"));
+    const disrupt = this.randomDisruptions(kinds.filter((kind) => !isTimeFault(kind) && kind !== "reset"));
     const reset = kinds.includes("reset") ? this.randomResets() : undefined;
-    const mistime = this.randomTimeFaults(kinds.filter(isOfTime));
+    const injectTimeFault = this.randomTimeFaults(kinds.filter(isTimeFault));
     this.afterStep = (host) => {
       disrupt(host);
-      mistime(host);
+      injectTimeFault(host);
       reset?.(host);
     };
   }
@@ -176,7 +176,7 @@ export class Faults {
   }
 
   /** Injects the faults of an earlier run. */
-  injectListed(listed: readonly Listed[], timing: Timing): void {
+  injectListed(listed: readonly RecordedFault[], timing: Timing): void {
     const ordered = listed.toSorted((a, b) => a.number - b.number);
     if (timing === "time") for (const { fault } of ordered) this.schedule(fault);
     else {
@@ -211,14 +211,14 @@ export class Faults {
       const listed = { fault, number: ++this.begun, anchor };
       if (fault.kind === "delay") this.delay(listed);
       else if (fault.kind === "reset") this.reset(listed);
-      else if (isOfTime(fault.kind)) this.mistime(listed);
+      else if (isTimeFault(fault.kind)) this.injectTimeFault(listed);
       else this.disrupt(listed);
     });
     this.active.set(fault, cancel);
   }
 
   /** Delays one message, so that later ones overtake it. */
-  private delay(listed: Listed): void {
+  private delay(listed: RecordedFault): void {
     const { fault } = listed;
     const { world } = this;
     const { nodes } = world.simulation;
@@ -234,7 +234,7 @@ export class Faults {
     });
   }
 
-  private reset(listed: Listed): void {
+  private reset(listed: RecordedFault): void {
     const { node, way } = listed.fault;
     const all = this.world.nodes.has(node) ? tcpOf(this.world, node)!.ends : [];
     // Leave the connections within one host alone, because they do not cross the network.
@@ -246,7 +246,7 @@ export class Faults {
     for (const end of ends) end.break();
   }
 
-  private mistime(listed: Listed): void {
+  private injectTimeFault(listed: RecordedFault): void {
     const { fault } = listed;
     const { kind, node, forMs, change } = fault;
     const host = this.world.nodes.get(node);
@@ -281,7 +281,7 @@ export class Faults {
     });
   }
 
-  private disrupt(listed: Listed): void {
+  private disrupt(listed: RecordedFault): void {
     const { fault } = listed;
     const { world } = this;
     const { kind, forMs, way } = fault;
@@ -346,7 +346,7 @@ export class Faults {
     };
   }
 
-  private record(listed: Listed, text: string): void {
+  private record(listed: RecordedFault, text: string): void {
     const { world } = this;
     world.disturbedUntilMs = Math.max(world.disturbedUntilMs, world.now + listed.fault.forMs);
     // The capital letter matters: test runners take a line that begins with "at" for a stack frame, and hide it.
@@ -354,7 +354,7 @@ export class Faults {
   }
 }
 
-function isOfTime(kind: FaultKind): boolean {
+function isTimeFault(kind: FaultKind): boolean {
   return kind === "clock" || kind === "slow-io";
 }
 

@@ -111,7 +111,7 @@ test("a program that exits is started again only if a fault can explain that", a
   assert.match(message, /on the host "job".*\n.*exited with the code 1/);
 });
 
-test("a fault excuses a server's uncaught error only until it listens", async (t) => {
+test("after a fault, a server's uncaught error causes a restart only if the server does not listen yet", async (t) => {
   const main = project(t, {
     "main.js": `fetch("http://test").then(() => ${HTTP}.createServer(() => boom).listen(80));`,
   });
@@ -198,7 +198,7 @@ test("a wrong value of unhandledRejections is refused", async () => {
   assert.match(message, /must be "fail" or "crash"/);
 });
 
-test("a host's crash with an unhandled rejection excuses the exit of a program that has lost it", (t) => {
+test("a program that exits because another host has crashed with an unhandled rejection is restarted", (t) => {
   const main = project(t, { "main.js": `fetch("http://server").then(() => process.exit(0), () => process.exit(1));` });
   return simulate(CALM, async ({ host }) => {
     let requests = 0;
@@ -272,7 +272,7 @@ test("a native addon among the application's files is loaded only once", async (
   assert.equal(dlopen.mock.callCount(), 1);
 });
 
-test("a fault does not excuse an escape during a program's start", async (t) => {
+test("an escape during a program's start fails the run even after a fault", async (t) => {
   const main = project(t, { "main.js": 'fetch("http://test").catch(() => require("child_process").exec("true"));' });
   const { message } = await failureOf(CALM, async ({ host, network }) => {
     host("a", main, { listens: true });

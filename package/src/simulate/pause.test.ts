@@ -21,7 +21,7 @@ test("after a pause, timers fire in the order in which they became due, as in No
   }));
 
 // A connection delivers its data through timers of the host, so this order is also what keeps a watch's events in order.
-test("what is due at the very end of a pause comes after what waited during it", () =>
+test("a timer that is due exactly at the end of a pause fires after the events that waited during the pause", () =>
   simulate({ seeds: 1, faults: [] }, async ({ host }) => {
     const fired: string[] = [];
     const worker = host("worker", async () => {

@@ -4,7 +4,7 @@ import type { TraceEvent } from "@quorate/lab";
 
 import { releaseAbortSignals } from "./abort-signals.ts";
 import { AppHost } from "./app-host.ts";
-import { type FaultKind, Faults, type Injected, type Listed, type Timing } from "./faults.ts";
+import { type FaultKind, Faults, type InjectedFault, type RecordedFault, type Timing } from "./faults.ts";
 import type { Self } from "./interfaces.ts";
 import type { Database } from "./postgres/database.ts";
 import type { Line } from "./recording.ts";
@@ -26,7 +26,7 @@ export interface Outcome {
   /** A hash of which host took a step at what time. */
   readonly schedule: number;
   /** The faults that had an effect, in the order of their effects. */
-  readonly injected: readonly Injected[];
+  readonly injected: readonly InjectedFault[];
   readonly nodes: readonly string[];
   /** The nodes that are members of the cluster, as opposed to hosts with the user's code. */
   readonly members: readonly string[];
@@ -43,7 +43,7 @@ export async function runOnce(
   scenario: Scenario,
   seed: number,
   detail: Detail,
-  listed?: readonly Listed[],
+  listed?: readonly RecordedFault[],
   timing: Timing = "time",
 ): Promise<Outcome> {
   await scenario.database?.reset();

@@ -2,12 +2,12 @@
  * Runs the seeds of a test, and replays a failure before it reports it.
  *
  * A run depends on its seed, but also on what earlier runs have left in shared modules, such as a cached token. So the
- * first run of a process may differ from all later ones, and a seed that is repeated alone must get the same past.
+ * first run of a process may differ from all later ones, and a seed that is repeated alone must find the same caches.
  */
 
 import { EscapeError } from "./escapes.ts";
 import { failureOf, repetitionWarning, SimulationFailure, unstartedFailure } from "./failure.ts";
-import type { Listed } from "./faults.ts";
+import type { RecordedFault } from "./faults.ts";
 import { recordingOrigins } from "./rejections.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { shrink, signatureOf } from "./shrink.ts";
@@ -99,7 +99,7 @@ export class Search {
     }
   }
 
-  private async runSeed(seed: number, detail: Detail, faults?: readonly Listed[]): Promise<Outcome> {
+  private async runSeed(seed: number, detail: Detail, faults?: readonly RecordedFault[]): Promise<Outcome> {
     const outcome = await runOnce(this.scenario, seed, detail, faults);
     for (const name of outcome.listened) this.listened.add(name);
     for (const name of outcome.unstarted) this.unstarted.set(name, seed);
@@ -149,7 +149,7 @@ export class Search {
     // If a seed that has passed now fails too, a run has left state behind. With a real database that does not follow,
     // because the server may give a contended row to another statement this time.
     const mustPass = scenario.database === undefined && passed !== undefined && passed !== seed;
-    if (mustPass && isSame(await this.runSeed(passed, "nothing"))) throw failureOf(failed, "spoiled");
+    if (mustPass && isSame(await this.runSeed(passed, "nothing"))) throw failureOf(failed, "leakedState");
     // Shrinking many faults takes many runs. If the test runner's timeout ends them, the user must still learn the seed.
     if (repeated.injected.length > 1) console.error(`Seed ${seed} has failed. Looking for the faults that matter…`);
     const { faults, isComplete } = await shrink(scenario, repeated);

@@ -5,7 +5,7 @@
  * The lab's own shrinker cannot do this job, because it replays runs synchronously.
  */
 
-import type { Listed } from "./faults.ts";
+import type { RecordedFault } from "./faults.ts";
 import { withoutStarts } from "./modules.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
@@ -26,12 +26,12 @@ const BRIEF_MS = 100;
 export async function shrink(
   scenario: Scenario,
   failed: Outcome,
-): Promise<{ faults: readonly Listed[]; isComplete: boolean }> {
+): Promise<{ faults: readonly RecordedFault[]; isComplete: boolean }> {
   const signature = signatureOf(failed);
-  let best: readonly Listed[] = failed.injected;
+  let best: readonly RecordedFault[] = failed.injected;
   let runs = 0;
   let stepsLeft = scenario.database === undefined ? Infinity : MOST_DATABASE_STEPS;
-  const attempt = async (faults: readonly Listed[]): Promise<boolean> => {
+  const attempt = async (faults: readonly RecordedFault[]): Promise<boolean> => {
     // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
     // also try injecting each fault 1 ms after the host's step that preceded it in the failing run.
     const prompt = faults.map((each) => ({ ...each, anchor: { ...each.anchor, afterMs: 1 } }));

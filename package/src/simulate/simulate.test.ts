@@ -188,7 +188,7 @@ test("a test can cut, isolate, delay and heal", () =>
     assert.ok(performance.now() - before > 3000);
   }));
 
-test("the simulator's faults neither end the test's own, nor hit a reliable host, nor outlast calm", () =>
+test("the simulator's faults neither end the test's own, nor hit a reliable host, nor continue after calm()", () =>
   simulate({ seeds: 50 }, async ({ host, call, network, calm }) => {
     const echo = (name: string) => host(name, (self) => self.onMessage(() => name));
     for (const name of ["cut", "free"]) echo(name);

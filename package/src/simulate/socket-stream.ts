@@ -8,13 +8,13 @@ import type net from "node:net";
 
 import { type AppProcess, currentProcess, running } from "./app-process.ts";
 import { escape } from "./escapes.ts";
-import { Narrator } from "./narrator.ts";
-import { addressOf, type End, type EndHandler } from "./tcp.ts";
+import { TrafficLog } from "./traffic-log.ts";
+import { addressOf, type ConnectionEnd, type EndHandler } from "./tcp.ts";
 
 type Done = (error?: Error | null) => void;
 type Chunks = readonly { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding }[];
 
-export function attach(process: AppProcess, socket: net.Socket, end: End): net.Socket {
+export function attach(process: AppProcess, socket: net.Socket, end: ConnectionEnd): net.Socket {
   end.handler = new SocketStream(process, socket, end);
   return socket;
 }
@@ -22,8 +22,8 @@ export function attach(process: AppProcess, socket: net.Socket, end: End): net.S
 class SocketStream implements EndHandler {
   private readonly process: AppProcess;
   private readonly socket: net.Socket;
-  private readonly end: End;
-  private readonly narrator: Narrator | undefined;
+  private readonly end: ConnectionEnd;
+  private readonly trafficLog: TrafficLog | undefined;
   /** Events run in the async context that opened the socket, as they do in Node. */
   private readonly scope = new AsyncResource("QuorateSocket", { requireManualDestroy: true });
   private readonly ignoreCrash: () => void;
@@ -31,12 +31,12 @@ class SocketStream implements EndHandler {
   private backlog = 0;
   private cancelTimeout: (() => void) | undefined;
 
-  constructor(process: AppProcess, socket: net.Socket, end: End) {
+  constructor(process: AppProcess, socket: net.Socket, end: ConnectionEnd) {
     this.process = process;
     this.socket = socket;
     this.end = end;
     const { world } = process;
-    this.narrator = world.isTraced ? new Narrator(world, end) : undefined;
+    this.trafficLog = world.isTraced ? new TrafficLog(world, end) : undefined;
     const [address, timeoutMs] = [addressOf(world, end.host), socket.timeout ?? 0];
     // Node's own idle timer would not notice our traffic.
     socket.setTimeout(0);
@@ -125,7 +125,7 @@ class SocketStream implements EndHandler {
     );
     this.whenConnected(() => {
       Object.assign(socket, { bytesWritten: socket.bytesWritten + bytes.length });
-      if (bytes.length > 0) end.write(bytes, this.narrator?.sends(bytes));
+      if (bytes.length > 0) end.write(bytes, this.trafficLog?.sends(bytes));
       this.restartTimeout();
       end.whenRoom(done);
     });

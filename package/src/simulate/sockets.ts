@@ -8,7 +8,7 @@ import { type AppProcess, outside } from "./app-process.ts";
 import { escape } from "./escapes.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 import { attach } from "./socket-stream.ts";
-import { addressOf, type End, EVERY_PORT, hostAt } from "./tcp.ts";
+import { addressOf, type ConnectionEnd, EVERY_PORT, hostAt } from "./tcp.ts";
 
 const LOOPBACK = /^(localhost|127\.0\.0\.1|0\.0\.0\.0|\[?::1?\]?)$/;
 
@@ -72,7 +72,7 @@ export function listen(process: AppProcess, server: net.Server, port: number): v
   const closeIfDrained = (): void => {
     if (!server.listening && connections === 0) emitSoon("close");
   };
-  const accept = (end: End): void => {
+  const accept = (end: ConnectionEnd): void => {
     const socket = attach(
       process,
       new net.Socket({ allowHalfOpen: Reflect.get(server, "allowHalfOpen") === true }),

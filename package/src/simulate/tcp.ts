@@ -28,9 +28,9 @@ export interface EndHandler {
 }
 
 export interface Listener {
-  readonly accept: (end: End) => void;
+  readonly accept: (end: ConnectionEnd) => void;
   /** Whether the server describes its traffic in the timeline, so that its clients' sockets need not. */
-  readonly narrates?: boolean;
+  readonly logsTraffic?: boolean;
 }
 
 type Signal = "connect" | "accept" | "refuse" | "end" | "reset";
@@ -54,7 +54,7 @@ const latest = new WeakMap<WorldNode, Tcp>();
 /** The ports and connections of one process. */
 export class Tcp {
   /** The connections of which either end is open. They are ordered by this process's latest write to each, oldest first. */
-  readonly ends: Set<End> = new Set();
+  readonly ends: Set<ConnectionEnd> = new Set();
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();
   hasConnected = false;
@@ -96,10 +96,10 @@ export class Tcp {
     return this.process.isAlive ? (this.ports.get(port) ?? this.ports.get(EVERY_PORT)) : undefined;
   }
 
-  connect(host: NodeId, port: number): End {
+  connect(host: NodeId, port: number): ConnectionEnd {
     const { process } = this;
     this.hasConnected = true;
-    const end = new End(process.world, [process.name, this.freePort()], [host, port]);
+    const end = new ConnectionEnd(process.world, [process.name, this.freePort()], [host, port]);
     if (process.isAlive) end.open(process, "connect");
     return end;
   }
@@ -119,10 +119,10 @@ export class Tcp {
 }
 
 /** One end of a connection. */
-export class End {
+export class ConnectionEnd {
   readonly host: NodeId;
   readonly port: number;
-  readonly peer: End;
+  readonly peer: ConnectionEnd;
   /** The owner of this end must set the handler in the step in which it gets the end. */
   handler!: EndHandler;
   /** The listener that has accepted this end, if it is a server's. */
@@ -132,7 +132,7 @@ export class End {
   /** The process that has this end open. */
   private process: Owner | undefined;
   /** The set in which that process lists this end. */
-  private listed: Set<End> | undefined;
+  private listed: Set<ConnectionEnd> | undefined;
   private hasEnded = false;
   /**
    * How many bytes this end has sent that the peer's code has not read yet. The sender waits while there are too many.
@@ -140,10 +140,10 @@ export class End {
   private unread = 0;
   private onRoom: (() => void) | undefined;
 
-  constructor(world: World, local: readonly [NodeId, number], remote: readonly [NodeId, number], peer?: End) {
+  constructor(world: World, local: readonly [NodeId, number], remote: readonly [NodeId, number], peer?: ConnectionEnd) {
     this.world = world;
     [this.host, this.port] = local;
-    this.peer = peer ?? new End(world, remote, local, this);
+    this.peer = peer ?? new ConnectionEnd(world, remote, local, this);
     this.pipe = new Pipe(world, this.host, remote[0], (packets) => this.peer.arrive(packets));
   }
 

@@ -41,7 +41,7 @@ export function createDraft(base: Container): Draft {
 class ObjectDraft implements Draft, ProxyHandler<object> {
   readonly base: StoredObject;
   readonly view: object = new Proxy({}, this);
-  /** By key: the values that were assigned, and the proxies of nested objects and arrays that were read. */
+  /** The values that were assigned, and the proxies of nested objects and arrays that were read, by key. */
   private readonly values = new Map<string, unknown>();
   /**
    * The keys that were deleted. A key stays in this set even if it is assigned again, because it must then move to the
@@ -131,8 +131,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
   readonly view: object = new Proxy([], this);
   private readonly items: Sequence<unknown>;
   /**
-   * By element id: the values that were inserted or assigned, and the proxies of nested objects and arrays that were
-   * read.
+   * The values that were inserted or assigned, and the proxies of nested containers that were read, by element id.
    */
   private readonly values = new Map<number, unknown>();
   private runs: Run[];

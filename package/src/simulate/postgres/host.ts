@@ -17,7 +17,7 @@ import type pg from "pg";
 import { AppHost } from "../app-host.ts";
 import { type AppProcess, currentProcess, outside } from "../app-process.ts";
 import type { SimulatedPostgres } from "../interfaces.ts";
-import type { End } from "../tcp.ts";
+import type { ConnectionEnd } from "../tcp.ts";
 import type { World } from "../world.ts";
 import type { Database } from "./database.ts";
 import { Session } from "./session.ts";
@@ -80,7 +80,7 @@ class PostgresHost {
     // `await`. The test has not added this host, so we exempt the host from that check.
     host.addedAtStep = -1;
     this.process = host.process;
-    this.process.tcp.listen(PORT, { accept: (end) => this.accept(end), narrates: true });
+    this.process.tcp.listen(PORT, { accept: (end) => this.accept(end), logsTraffic: true });
   }
 
   /** Runs a query of the test. It must not wait for a lock in real time, because the lock's holder could not go on. */
@@ -106,7 +106,7 @@ class PostgresHost {
     }
   }
 
-  private accept(end: End): void {
+  private accept(end: ConnectionEnd): void {
     const { host } = end.peer;
     this.counts.set(host, (this.counts.get(host) ?? 0) + 1);
     const session = new Session(this.world, this.database, end, `${host}#${this.counts.get(host)}`);

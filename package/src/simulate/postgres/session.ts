@@ -1,7 +1,7 @@
 /** Carries one simulated connection to a real backend. `host.ts` decides when its methods run. */
 
 import type { World } from "../world.ts";
-import type { End } from "../tcp.ts";
+import type { ConnectionEnd } from "../tcp.ts";
 import type { Backend, Timeouts } from "./backend.ts";
 import type { Database } from "./database.ts";
 import { StatementLog } from "./statement-log.ts";
@@ -15,7 +15,7 @@ const QUERY_CANCELED = "57014";
 export class Session {
   /** The name in the timeline, such as `shop#2` for the second connection of the host `shop`. */
   readonly name: string;
-  readonly end: End;
+  readonly end: ConnectionEnd;
   readonly log: StatementLog | undefined;
   backend: Backend | undefined;
   timeouts: Timeouts | undefined;
@@ -31,7 +31,7 @@ export class Session {
   /** The error that the client gets in place of "canceling statement due to user request". */
   private cancelReason: Buffer | undefined;
 
-  constructor(world: World, database: Database, end: End, name: string) {
+  constructor(world: World, database: Database, end: ConnectionEnd, name: string) {
     this.database = database;
     this.end = end;
     this.name = name;

@@ -1,6 +1,6 @@
 /** Turns the messages of one session into lines for the timeline: each statement with its parameters and its result. */
 
-import { shown } from "../narrator.ts";
+import { shown } from "../traffic-log.ts";
 import { fieldOf, stringsOf, typeOf, valuesOf } from "./wire.ts";
 
 /** A longer statement loses its middle, where ORMs list columns, and keeps its end, where the conditions and locks are. */

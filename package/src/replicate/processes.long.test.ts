@@ -15,7 +15,7 @@ const NAMES = ["n1", "n2", "n3"] as const;
 const SOME = 20;
 
 /** The instances of a service, each in its own process. */
-class Copies {
+class Instances {
   /** The tickets that each instance has printed. */
   readonly tickets = new Map<string, number[]>(NAMES.map((name) => [name, []]));
   private readonly directory: string;
@@ -32,7 +32,7 @@ class Copies {
    * @param step - The difference between consecutive tickets. It stands in for the version of the application's code.
    */
   start(name: string, step: number): void {
-    const program = fileURLToPath(new URL("copy.fixture.js", import.meta.url));
+    const program = fileURLToPath(new URL("tickets.fixture.js", import.meta.url));
     const args = [program, name, path.join(this.directory, name), this.cluster, String(step)];
     const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     this.processes.set(name, child);
@@ -62,28 +62,28 @@ class Copies {
   }
 }
 
-test("copies of a service are a cluster that survives kill -9 and new code on each of them", async (t) => {
-  const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-copies-"));
-  const copies = new Copies(directory);
+test("the instances of a service form a cluster that survives kill -9 and new code on each of them", async (t) => {
+  const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-instances-"));
+  const instances = new Instances(directory);
   t.after(async () => {
-    await Promise.all(NAMES.map((name) => copies.kill(name)));
+    await Promise.all(NAMES.map((name) => instances.kill(name)));
     await rm(directory, { recursive: true });
   });
-  for (const name of NAMES) copies.start(name, 10);
-  await copies.work(...NAMES);
+  for (const name of NAMES) instances.start(name, 10);
+  await instances.work(...NAMES);
   for (const name of NAMES) {
-    await copies.kill(name);
-    await copies.work(...NAMES.filter((other) => other !== name));
-    copies.start(name, 1);
-    await copies.work(name);
+    await instances.kill(name);
+    await instances.work(...NAMES.filter((other) => other !== name));
+    instances.start(name, 1);
+    await instances.work(name);
   }
-  for (const own of copies.tickets.values()) {
+  for (const own of instances.tickets.values()) {
     assert.deepEqual(
       own,
       own.toSorted((a, b) => a - b),
       "tickets only grow",
     );
   }
-  const all = [...copies.tickets.values()].flat();
+  const all = [...instances.tickets.values()].flat();
   assert.equal(new Set(all).size, all.length, "no ticket was handed out twice");
 });

@@ -1,6 +1,6 @@
 /**
- * One instance of a service that hands out tickets: `node copy.fixture.js NAME DATA_DIR CLUSTER STEP`. It prints each
- * ticket that it gets.
+ * One instance of a service that hands out tickets: `node tickets.fixture.js NAME DATA_DIR CLUSTER STEP`. It prints
+ * each ticket that it gets.
  */
 
 import { setTimeout as pause } from "node:timers/promises";

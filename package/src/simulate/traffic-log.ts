@@ -3,7 +3,7 @@
  * recognizes a protocol by its first line, which is good enough because nothing but the report depends on it.
  */
 
-import type { End } from "./tcp.ts";
+import type { ConnectionEnd } from "./tcp.ts";
 import type { World } from "./world.ts";
 
 /** The timeline shows this many bytes of a body. */
@@ -12,13 +12,13 @@ const REQUEST = /^([A-Z]+) (\S+) HTTP\/1\.[01]\r\n/;
 const RESPONSE = /^HTTP\/1\.[01] (\d+)/;
 const CONTROL_FRAMES: Readonly<Record<number, string>> = { 8: "(close)", 9: "(ping)", 10: "(pong)" };
 
-export class Narrator {
+export class TrafficLog {
   private readonly world: World;
-  private readonly end: End;
+  private readonly end: ConnectionEnd;
   /** How the bytes after the latest HTTP head are framed. */
   private framing: "none" | "chunks" | "websocket" = "none";
 
-  constructor(world: World, end: End) {
+  constructor(world: World, end: ConnectionEnd) {
     this.world = world;
     this.end = end;
   }
@@ -27,7 +27,7 @@ export class Narrator {
   sends(bytes: Buffer): (() => void) | undefined {
     const { world, end } = this;
     const [from, to] = [end.host, end.peer.host];
-    if (end.peer.listener?.narrates === true) return undefined;
+    if (end.peer.listener?.logsTraffic === true) return undefined;
     const [verb, text] = this.describe(bytes);
     if (text === "") return undefined;
     const isCut = world.simulation.opensAt(from, to) === Infinity;
