@@ -32,12 +32,12 @@ export const transferCodec: Codec<Transfer> = struct<Transfer>({
 });
 
 /** The last transfer of an item. */
-interface Last {
+interface LastTransfer {
   readonly item: string;
   readonly place: number;
 }
 
-const lastCodec: Codec<Last> = struct<Last>({ item: text, place: uint });
+const lastCodec: Codec<LastTransfer> = struct<LastTransfer>({ item: text, place: uint });
 
 export interface Roots {
   readonly transfers: { readonly size: number; readonly root: Uint8Array };
@@ -52,7 +52,7 @@ interface Proved<T> {
 }
 
 export interface HistoryProof {
-  readonly last: Proved<Last>;
+  readonly last: Proved<LastTransfer>;
   /** The item's transfers with their inclusion proofs, newest first. */
   readonly transfers: readonly Proved<Transfer>[];
 }
@@ -123,7 +123,7 @@ export class Custody {
 export function faultOf(roots: Roots, item: string, proof: HistoryProof): string | undefined {
   const { last, transfers } = proof;
   const isLast = isIn(roots.items, lastCodec, last) && last.value.item === item;
-  if (!isLast) return "the last transfer of the item is another one";
+  if (!isLast) return "this is not the last transfer of the item";
   let place = last.value.place;
   let receiver: string | undefined;
   for (const transfer of transfers) {

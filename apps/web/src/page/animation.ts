@@ -9,7 +9,7 @@ import { IS_EMBEDDED } from "./embedding.ts";
 const FRAME_MS = 100;
 
 /** Whether the reader has asked for as little motion as possible. */
-export function prefersStillness(): boolean {
+export function prefersReducedMotion(): boolean {
   return matchMedia("(prefers-reduced-motion: reduce)").matches;
 }
 

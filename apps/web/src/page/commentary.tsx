@@ -33,15 +33,15 @@ interface EventsProps {
 const SHOWN = 60;
 
 export function Events({ frame, onSeek }: EventsProps): ComponentChildren {
-  const { happenings } = frame;
-  const shown = happenings.slice(-SHOWN).toReversed();
+  const { events } = frame;
+  const shown = events.slice(-SHOWN).toReversed();
   return (
     <section class="card events" aria-label="Events">
       <h2>What happened</h2>
       {shown.length === 0 && <p class="hint">Nothing yet.</p>}
       <ol>
         {shown.map(({ atMs, text, isMajor }, i) => (
-          <li key={happenings.length - i} class={isMajor ? "major" : ""}>
+          <li key={events.length - i} class={isMajor ? "major" : ""}>
             <button type="button" class="plain" title="Go to this moment" onClick={() => onSeek(atMs)}>
               <time>{`${atMs} ms`}</time>
               <span>{text}</span>

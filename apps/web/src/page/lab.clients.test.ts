@@ -37,14 +37,14 @@ async function headline(page: Page, text: RegExp): Promise<void> {
   await page.locator("h1", { hasText: text }).waitFor();
 }
 
-test("the first screen is small", async (t) => {
+test("the first screen stays within its download budget", async (t) => {
   served.loadedBytes = 0;
   await opened(t, "");
   t.diagnostic(`${served.loadedBytes} bytes`);
   assert.ok(served.loadedBytes < FIRST_SCREEN_BYTES, `${served.loadedBytes} bytes`);
 });
 
-test("a new run moves by itself, unless the reader prefers reduced motion; a moment stays", async (t) => {
+test("a new run plays by itself unless the reader prefers reduced motion, and a link to a moment opens paused", async (t) => {
   const page = await opened(t, "");
   assert.ok((await timeSoon(page)) > 0);
   await page.click("#play");
@@ -56,7 +56,7 @@ test("a new run moves by itself, unless the reader prefers reduced motion; a mom
   assert.equal(await timeSoon(await opened(t, "", { reducedMotion: "reduce" })), 0);
 });
 
-test("in a frame, the page runs only in sight, follows the colours around, and leaves history and focus alone", async (t) => {
+test("in an iframe, the page runs only while visible, takes its parent's colours, and leaves history and focus alone", async (t) => {
   const page = await opened(t, "#run", { colorScheme: "dark" });
   const entries = await page.evaluate(() => {
     document.body.innerHTML = `<div style="height: 3000px"></div><iframe src="?embed#raft" width="690" height="700"></iframe>`;
@@ -107,7 +107,7 @@ test("a beginner elects a leader, loses it, loses the majority, and recovers", a
   await done(5);
 });
 
-test("time goes back, and an action there starts another future", async (t) => {
+test("the reader can rewind, and an action in the past replaces the rest of the run", async (t) => {
   const page = await opened(t, START.replace("until=0", "until=1500,do=300.crash.n2"));
   await headline(page, /leads term 2/);
   await page.locator("#time").fill("250");

@@ -8,7 +8,7 @@ import type { Flight } from "../play/recording.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
 import type { ActionButton, Display, Operation } from "../protocols/display.ts";
-import { actsOf, buttonsOf, targetOf } from "./acts.tsx";
+import { faultButtonsOf, buttonsOf, targetOf } from "./action-panel.tsx";
 import { routeAt } from "./address.ts";
 import { Header } from "./header.tsx";
 import { saveAddress, type Saving } from "./location.ts";
@@ -137,7 +137,7 @@ export class Lab {
     const operation = display.operations.find((each) => each.key === key);
     const button = [
       ...buttonsOf(frame, display, selected),
-      ...(selected === undefined ? [] : actsOf(frame, selected)),
+      ...(selected === undefined ? [] : faultButtonsOf(frame, selected)),
     ].find((each) => each.key === key);
     if (key === "Escape" && this.opened !== undefined) this.inspect(undefined);
     else if (node !== undefined) this.select(node.id);

@@ -5,7 +5,7 @@ import { Lab } from "./lab.tsx";
 import { cancelSaving } from "./location.ts";
 import { followSiteAppearance } from "./site.ts";
 
-interface Part {
+interface Page {
   open(hash: string): Promise<void>;
   close(): void;
   /** Handles a key press, and returns whether the key is one of the view's shortcuts. */
@@ -13,18 +13,18 @@ interface Part {
 }
 
 const root = document.querySelector<HTMLElement>("#lab")!;
-const lab: Part = new Lab(root);
+const lab: Page = new Lab(root);
 /** The views other than Play, by the first segment of their URL. Each view's code is loaded on demand. */
-const PARTS: ReadonlyMap<string, () => Promise<Part>> = new Map<string, () => Promise<Part>>([
-  ["#stories", storyteller],
-  ["#story", storyteller],
-  ["#lessons", async () => new (await import("./book.tsx")).Book(root)],
-  ["#side-by-side", async () => new (await import("./beside-page.tsx")).Beside(root)],
+const PAGES: ReadonlyMap<string, () => Promise<Page>> = new Map<string, () => Promise<Page>>([
+  ["#stories", storyViewer],
+  ["#story", storyViewer],
+  ["#lessons", async () => new (await import("./lesson-viewer.tsx")).LessonViewer(root)],
+  ["#side-by-side", async () => new (await import("./side-by-side-page.tsx")).SideBySide(root)],
   ["#explore", async () => new (await import("./explore-page.tsx")).Explorer(root)],
   ["#run", async () => new (await import("./run-page.tsx")).RunViewer(root)],
   ["#trace", async () => new (await import("./trace-page.tsx")).TraceViewer(root)],
 ]);
-let shown: Part | undefined;
+let shown: Page | undefined;
 /** URLs are opened one after the other on this promise chain, so that the most recent one ends up on screen. */
 let opened = Promise.resolve();
 
@@ -35,14 +35,14 @@ let opened = Promise.resolve();
 const OWN_KEYS = "select, textarea, input:not([type=range]), [contenteditable]";
 const SLIDER_KEYS = /^(Arrow|Page|Home|End)/;
 
-async function storyteller(): Promise<Part> {
-  return new (await import("./storyteller.tsx")).Storyteller(root);
+async function storyViewer(): Promise<Page> {
+  return new (await import("./story-viewer.tsx")).StoryViewer(root);
 }
 
 async function open(): Promise<void> {
   shown?.close();
   const { hash } = location;
-  shown = (await PARTS.get(hash.split("/")[0]!)?.()) ?? lab;
+  shown = (await PAGES.get(hash.split("/")[0]!)?.()) ?? lab;
   await shown.open(hash);
 }
 

@@ -10,7 +10,7 @@ import type { ActionButton, Headline, Operation } from "../protocols/display.ts"
 import { Lanes } from "../stage/lanes.tsx";
 import { Picture } from "../stage/picture.tsx";
 import { rolesOf } from "../stage/roles.ts";
-import { Acts, FEW_NODES, linkActions } from "./acts.tsx";
+import { ActionPanel, FEW_NODES, linkActions } from "./action-panel.tsx";
 import { Controls } from "./controls.tsx";
 import { LatestMessages, OpenMessage } from "./messages.tsx";
 import type { Player } from "./player.ts";
@@ -75,7 +75,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
               onClose={() => onOpen(undefined)}
             />
           )}
-          <Acts {...props} frame={frame} display={display} />
+          <ActionPanel {...props} frame={frame} display={display} />
         </section>
         <Controls player={player} />
       </div>

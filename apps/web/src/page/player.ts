@@ -4,7 +4,7 @@
  */
 
 import type { Session } from "../play/session.ts";
-import { Animation, prefersStillness } from "./animation.ts";
+import { Animation, prefersReducedMotion } from "./animation.ts";
 
 /** What a player controls: one run, or several runs that share a clock. */
 export type Timeline = Pick<Session, "nowMs" | "furthestMs" | "endMs" | "majorTimes" | "seek" | "step">;
@@ -41,7 +41,7 @@ export class Player {
 
   /** Starts playback automatically, unless the reader prefers reduced motion. */
   autoplay(): void {
-    if (!prefersStillness()) this.start();
+    if (!prefersReducedMotion()) this.start();
   }
 
   private start(): void {

@@ -8,7 +8,7 @@ import { after, afterEach, test } from "node:test";
 
 import { encodeRun, play, runOfSeed, type Subject, type TraceFile } from "@quorate/lab";
 
-import { GROUPS } from "../beside/contest.ts";
+import { GROUPS } from "../side-by-side/comparison.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay, PROTOCOLS } from "../protocols/catalogue.ts";
 import { ServedPage, visit } from "./browser.fixture.ts";

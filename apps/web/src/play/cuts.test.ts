@@ -40,7 +40,7 @@ test("one link of an isolated node is repaired, and cut again", () => {
   assert.deepEqual(reached(session), []);
 });
 
-test("the end of the faults ends cuts, pauses and stalls within the core", () => {
+test("the calm action ends the cuts, pauses and stalls among the nodes that it names", () => {
   const session = isolated();
   session.act({ type: "pause", node: "n1" }, { type: "stall", node: "n1" });
   session.act({ type: "calm", outside: "deaf", core: ["n1", "n2", "n3"] });

@@ -10,9 +10,9 @@ import { blocks, type Cuts } from "./cuts.ts";
 import {
   type ArmedTimer,
   type Flight,
-  type Happening,
+  type RunEvent,
   type NodeState,
-  type Operated,
+  type RecordedOperation,
   type Recording,
 } from "./recording.ts";
 import { firstAfter } from "./track.ts";
@@ -55,8 +55,8 @@ export class Frame<V = unknown> {
    * The observer that the protocol's display attached to the run. It has seen the whole recording, including events
    * after this moment.
    */
-  get chronicle(): Spectator | undefined {
-    return this.recording.chronicle;
+  get observer(): Spectator | undefined {
+    return this.recording.observer;
   }
 
   get settings(): Settings {
@@ -130,12 +130,12 @@ export class Frame<V = unknown> {
   }
 
   /** All events up to this moment, the oldest first. */
-  get happenings(): readonly Happening[] {
-    return this.recording.happenings.filter(({ atMs }) => atMs <= this.atMs);
+  get events(): readonly RunEvent[] {
+    return this.recording.events.filter(({ atMs }) => atMs <= this.atMs);
   }
 
   /** All client requests up to this moment. A request includes its response only if that has arrived by now. */
-  get operations(): readonly Operated[] {
+  get operations(): readonly RecordedOperation[] {
     const seen = this.recording.operations.filter(({ atMs }) => atMs <= this.atMs);
     return seen.map(({ atMs, node, text, response }) => {
       const isAnswered = response !== undefined && response.atMs <= this.atMs;

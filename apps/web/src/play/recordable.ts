@@ -18,9 +18,9 @@ export interface Recordable<V> {
   /**
    * Creates an extra observer of the run. A protocol provides one if its picture needs more than the per-node state
    * that `view` extracts.
-   * @param tell - Adds an event to the event list. Use it for events that the protocol does not report itself.
+   * @param addEvent - Adds an event to the event list. Use it for events that the protocol does not report itself.
    */
-  chronicle?(tell: (sentence: Sentence) => void): Spectator;
+  observer?(addEvent: (sentence: Sentence) => void): Spectator;
   /** Extracts what the page shows of a node's state. Returns `before` if none of that has changed. */
   view(process: Process<Vocabulary>, before: V | undefined): V;
   /**

@@ -57,13 +57,13 @@ export interface ArmedTimer {
   readonly dueMs: number;
 }
 
-export interface Happening extends Sentence {
+export interface RunEvent extends Sentence {
   readonly atMs: number;
   readonly node: NodeId | undefined;
 }
 
 /** A client's request, with its response once that has arrived. */
-export interface Operated {
+export interface RecordedOperation {
   readonly atMs: number;
   readonly node: NodeId;
   readonly text: string;
@@ -76,7 +76,7 @@ const QUIET_MS = 2_000;
  * How many simulation steps a run may take per node, which matters in large clusters. For scale, an idle gossip node
  * takes 3,500 steps in ten minutes.
  */
-const STEPS_EACH = 30_000;
+const STEPS_PER_NODE = 30_000;
 
 const DOWN = { view: undefined, isPaused: false, isStalled: false, unsyncedFrom: Infinity };
 
@@ -92,18 +92,18 @@ export class Recording<V = unknown> implements Spectator {
   readonly states: ReadonlyMap<NodeId, Track<NodeState<V>>>;
   readonly timers: ReadonlyMap<NodeId, Track<ArmedTimer | undefined>>;
   readonly cuts: Track<Cuts> = new Track();
-  readonly happenings: Happening[] = [];
-  readonly operations: Operated[] = [];
+  readonly events: RunEvent[] = [];
+  readonly operations: RecordedOperation[] = [];
   /** Duration of the recording in virtual time. There are no events after a violation. */
   untilMs = 0;
   finding: Finding | undefined;
   /** The extra observer that the protocol's display has attached to this run. */
-  readonly chronicle: Spectator | undefined;
+  readonly observer: Spectator | undefined;
 
   private readonly display: Recordable<V>;
   private readonly play: Play;
   private simulation: { readonly now: number } = { now: 0 };
-  private readonly requests: Map<RequestId, Operated> = new Map();
+  private readonly requests: Map<RequestId, RecordedOperation> = new Map();
   /** How many messages have entered each link, by `from.to`. */
   private readonly counts: Map<string, number> = new Map();
   /** For each clogged node, the time until which its incoming and outgoing messages are held back. */
@@ -125,9 +125,9 @@ export class Recording<V = unknown> implements Spectator {
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));
-    this.chronicle = display.chronicle?.(({ text, isMajor }) => this.tell(undefined, text, isMajor));
-    const spectator = this.chronicle === undefined ? this : both(this, this.chronicle);
-    const budget = this.nodes.length * STEPS_EACH;
+    this.observer = display.observer?.(({ text, isMajor }) => this.addEvent(undefined, text, isMajor));
+    const spectator = this.observer === undefined ? this : both(this, this.observer);
+    const budget = this.nodes.length * STEPS_PER_NODE;
     this.play = new Play(display.subject, run, { spectator, ...(budget > BUDGET && { budget }) });
     this.finding = this.play.advanceTo(0);
   }
@@ -153,8 +153,8 @@ export class Recording<V = unknown> implements Spectator {
     track.set(this.now, { ...(track.last ?? DOWN), ...change });
   }
 
-  private tell(node: NodeId | undefined, text: string, isMajor: boolean): void {
-    this.happenings.push({ atMs: this.now, node, text, isMajor });
+  private addEvent(node: NodeId | undefined, text: string, isMajor: boolean): void {
+    this.events.push({ atMs: this.now, node, text, isMajor });
   }
 
   /** The next time at which a message is sent or arrives, or another event happens. */
@@ -182,14 +182,14 @@ export class Recording<V = unknown> implements Spectator {
   }
 
   started(node: NodeId, process: Process<Vocabulary>): void {
-    if (this.now > 0) this.tell(node, `${node} restarts, and reads its data back from disk`, true);
+    if (this.now > 0) this.addEvent(node, `${node} restarts, and reads its data back from disk`, true);
     this.change(node, { view: this.display.view(process, undefined) });
   }
 
   stopped(node: NodeId, _kept: number, lost: number): void {
     const records = lost === 1 ? "a record" : `${lost} records`;
     const loss = lost === 0 ? "" : `, and loses ${records} that had not reached its disk`;
-    this.tell(node, `${node} crashes${loss}`, true);
+    this.addEvent(node, `${node} crashes${loss}`, true);
     this.unsynced.delete(node);
     this.timers.get(node)!.set(this.now, undefined);
     this.change(node, { view: undefined, isPaused: false, unsyncedFrom: Infinity });
@@ -258,7 +258,7 @@ export class Recording<V = unknown> implements Spectator {
     if (!isMajor && this.retries.has(text)) return;
     if (isMajor) this.retries.clear();
     else this.retries.add(text);
-    this.tell(node, text, isMajor);
+    this.addEvent(node, text, isMajor);
   }
 
   acted(action: Action): void {
@@ -284,38 +284,38 @@ export class Recording<V = unknown> implements Spectator {
       default:
     }
     this.cuts.set(this.now, cutsAfter(this.cuts.last!, action));
-    this.tellFault(action);
+    this.addFaultEvent(action);
   }
 
-  private tellFault(action: Action): void {
-    const last = this.happenings.at(-1);
+  private addFaultEvent(action: Action): void {
+    const last = this.events.at(-1);
     if (action.type === "sever" || action.type === "mend") {
       const { from, to } = action;
       const verb = action.type === "sever" ? "cut" : "repaired";
       // When both directions of a link change at the same moment, merge the two events into one.
       if (last?.atMs === this.now && last.text === `The link from ${to} to ${from} is ${verb}`) {
-        this.happenings.pop();
-        return this.tell(undefined, `The link between ${to} and ${from} is ${verb}`, true);
+        this.events.pop();
+        return this.addEvent(undefined, `The link between ${to} and ${from} is ${verb}`, true);
       }
-      return this.tell(undefined, `The link from ${from} to ${to} is ${verb}`, true);
+      return this.addEvent(undefined, `The link from ${from} to ${to} is ${verb}`, true);
     }
-    this.tell("node" in action ? action.node : undefined, faultText(action), true);
+    this.addEvent("node" in action ? action.node : undefined, faultText(action), true);
   }
 
   asked(node: NodeId, id: RequestId, request: unknown): void {
     const { text } = this.display.request(request);
-    const operated: Operated = { atMs: this.now, node, text, response: undefined };
-    this.requests.set(id, operated);
-    this.operations.push(operated);
-    this.tell(node, `${node} receives a request: ${text}`, false);
+    const operation: RecordedOperation = { atMs: this.now, node, text, response: undefined };
+    this.requests.set(id, operation);
+    this.operations.push(operation);
+    this.addEvent(node, `${node} receives a request: ${text}`, false);
   }
 
   answered(node: NodeId, id: RequestId, response: unknown): void {
-    const operated = this.requests.get(id);
-    if (operated === undefined) return;
+    const operation = this.requests.get(id);
+    if (operation === undefined) return;
     const { text, isServed } = this.display.response(response);
-    operated.response = { atMs: this.now, text, isServed };
-    this.tell(node, `${node} replies to the request (${operated.text}): ${text}`, false);
+    operation.response = { atMs: this.now, text, isServed };
+    this.addEvent(node, `${node} replies to the request (${operation.text}): ${text}`, false);
   }
 }
 
@@ -329,7 +329,7 @@ function both(...spectators: readonly [Spectator, Spectator]): Spectator {
   return new Proxy({}, { get });
 }
 
-const PARTED = { both: "reach", out: "send to", in: "receive from" };
+const PARTITION_VERBS = { both: "reach", out: "send to", in: "receive from" };
 
 function faultText(action: Action): string {
   switch (action.type) {
@@ -342,7 +342,7 @@ function faultText(action: Action): string {
     case "release":
       return `${action.node}'s disk works again`;
     case "partition":
-      return `${new Intl.ListFormat("en-GB").format(action.side)} can no longer ${PARTED[action.way]} the other nodes`;
+      return `${new Intl.ListFormat("en-GB").format(action.side)} can no longer ${PARTITION_VERBS[action.way]} the other nodes`;
     case "upgrade":
       return `${action.node} will run different software after its next restart`;
     case "heal":

@@ -26,7 +26,7 @@ for (const { name, title } of LOGS) {
       assert.ok(game.goalsReached >= 2);
     });
 
-    test("the line of a moment gives the same run in the lab", async () => {
+    test("a moment's replay line gives the same run in the lab", async () => {
       const game = await session(name);
       game.seek(1_000);
       game.act({ type: "crash", node: game.display.target(game.frame)! });
@@ -94,7 +94,7 @@ test("a moment does not contain what happens later", async () => {
   assert.equal(isServed(), false);
 });
 
-test("cuts are those of the links that messages cannot use", async () => {
+test("a link is shown as cut exactly if its messages are lost", async () => {
   const game = await session("raft");
   game.seek(400);
   game.act({ type: "partition", way: "in", side: ["n1"] }, { type: "sever", from: "n2", to: "n3" });

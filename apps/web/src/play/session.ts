@@ -84,7 +84,7 @@ export class Session {
   }
 
   get majorTimes(): readonly number[] {
-    return this.recording.happenings.flatMap(({ isMajor, atMs }) => (isMajor ? [atMs] : []));
+    return this.recording.events.flatMap(({ isMajor, atMs }) => (isMajor ? [atMs] : []));
   }
 
   /** Moves to time `ms`, and simulates further if necessary. */

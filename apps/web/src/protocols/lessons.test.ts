@@ -17,7 +17,7 @@ import type { Lesson } from "./lesson.ts";
 function momentText(session: Session, sinceMs: number): string {
   const { frame, display } = session;
   const { finding } = frame;
-  const events = frame.happenings.filter(({ atMs }) => atMs > sinceMs);
+  const events = frame.events.filter(({ atMs }) => atMs > sinceMs);
   const states = frame.nodes.map(({ id, view }) => {
     return [id, view === undefined ? "down" : display.stateText(view)] as const;
   });
@@ -53,7 +53,7 @@ async function textOf(lesson: Lesson): Promise<string> {
 }
 
 for (const [family, protocol] of new Map(PROTOCOLS.map((each) => [each.family, each]))) {
-  test(`${family}: the runs of the lessons are as their texts say`, async () => {
+  test(`${family}: the lessons' runs match the stored transcript`, async () => {
     const file = new URL(`../../src/protocols/${family}/lessons.txt`, import.meta.url);
     const { LESSONS } = await protocol.lessons();
     const now = (await Promise.all(LESSONS.map(textOf))).join("\n");
@@ -62,7 +62,7 @@ for (const [family, protocol] of new Map(PROTOCOLS.map((each) => [each.family, e
   });
 }
 
-test("the commands have the names of all protocols of the page", () => {
+test("PICTURED lists exactly the protocols of the catalogue", () => {
   assert.deepEqual(
     PICTURED,
     PROTOCOLS.map(({ name }) => name),
@@ -70,7 +70,7 @@ test("the commands have the names of all protocols of the page", () => {
 });
 
 for (const protocol of PROTOCOLS) {
-  test(`${protocol.name} has two lessons or more, and a new run of it moves`, async () => {
+  test(`${protocol.name} has two lessons or more, and a new run of it makes progress`, async () => {
     assert.ok((await loadLessons(protocol)).length >= 2);
     const display = (await loadDisplay(protocol.name))!;
     const session = new Session(display, newRun(display, 1));

@@ -28,7 +28,7 @@ const CONFIRM_MS = 5000;
  * A second click within this time does not count as a confirmation, because it probably comes from a double click or a
  * held key.
  */
-const HASTY_MS = 700;
+const DOUBLE_CLICK_MS = 700;
 /**
  * The address of this node, for the commands that the page shows. Without it, a command would use the default ports,
  * where a different cluster may be running.
@@ -93,7 +93,7 @@ function ActionRow({ action, name, isEnabled, onRun }: ActionRowProps): Componen
   const clickedMs = useRef(-Infinity);
   const onClick = ({ timeStamp }: Event): void => {
     if (command !== "remove") return onRun();
-    const isHasty = timeStamp - clickedMs.current < HASTY_MS;
+    const isHasty = timeStamp - clickedMs.current < DOUBLE_CLICK_MS;
     clickedMs.current = timeStamp;
     if (!isAsking) {
       setAsking(true);

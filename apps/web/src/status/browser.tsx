@@ -10,7 +10,7 @@ import { useEffect, useState } from "preact/hooks";
 import { linkTo, type StatusRoute } from "./address.ts";
 import { Watch } from "./changes.tsx";
 import { useHeaders } from "./credentials.ts";
-import { Chosen, Previewed } from "./details.tsx";
+import { EntryDetails, ValuePreview } from "./details.tsx";
 import { counted, size } from "./format.ts";
 import { Pager, usePages } from "./pager.tsx";
 import { useView } from "./requests.ts";
@@ -61,7 +61,7 @@ export function Browser({ place }: { readonly place: StatusRoute }): ComponentCh
       </section>
       <div class={place.chosen === undefined ? "beside" : "beside chosen"}>
         {chosen !== undefined && (place.chosen !== undefined || refusal === undefined) && (
-          <Chosen key={reader + chosen} place={{ ...place, path }} path={chosen} />
+          <EntryDetails key={reader + chosen} place={{ ...place, path }} path={chosen} />
         )}
         <Watch key={reader + path} group={group} path={path} isOffered={!isRefused} />
       </div>
@@ -138,7 +138,7 @@ function Row({ entry, place }: { readonly entry: Entry; readonly place: StatusRo
         )}
       </th>
       <td>
-        {value !== undefined && <Previewed value={value} />}
+        {value !== undefined && <ValuePreview value={value} />}
         {value === undefined && children === 0 && <i class="hint">no permission</i>}
       </td>
       <td class="number wide hint">{value && size(value.bytes)}</td>

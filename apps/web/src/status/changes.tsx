@@ -9,7 +9,7 @@ import { useEffect, useState } from "preact/hooks";
 
 import { linkTo } from "./address.ts";
 import { useHeaders } from "./credentials.ts";
-import { Previewed } from "./details.tsx";
+import { ValuePreview } from "./details.tsx";
 import { post } from "./requests.ts";
 
 const KEPT = 100;
@@ -88,7 +88,7 @@ function described({ type, path: chosen, revision, value }: Change, tab: string,
       <span class="hint">{revision}</span>
       {value !== undefined && value.bytes > 0 && (
         <div>
-          <Previewed value={value} />
+          <ValuePreview value={value} />
         </div>
       )}
     </>

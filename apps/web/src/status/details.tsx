@@ -14,7 +14,7 @@ import { shownValue } from "./value-text.ts";
 /** The page fetches and shows at most this many bytes from the start of a value. */
 const SHOWN_BYTES = 16_000;
 
-export function Previewed({ value: { bytes, text, hex } }: { readonly value: Preview }): ComponentChildren {
+export function ValuePreview({ value: { bytes, text, hex } }: { readonly value: Preview }): ComponentChildren {
   if (text !== undefined) return <samp>{text}</samp>;
   if (hex === undefined) return <i class="hint">{size(bytes)}, open to read</i>;
   return (
@@ -24,12 +24,12 @@ export function Previewed({ value: { bytes, text, hex } }: { readonly value: Pre
   );
 }
 
-interface ChosenProps {
+interface DetailsProps {
   readonly place: StatusRoute;
   readonly path: string;
 }
 
-export function Chosen({ place, path }: ChosenProps): ComponentChildren {
+export function EntryDetails({ place, path }: DetailsProps): ComponentChildren {
   const group = place.tab;
   const headers = useHeaders(group);
   const { value: details, refusal } = useView(group, "details", { path }) ?? {};

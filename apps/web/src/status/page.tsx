@@ -15,7 +15,7 @@ import { Members } from "./members.tsx";
 import { Monitor } from "./monitor.ts";
 import type { ClusterStatus } from "./reports.ts";
 import { Services } from "./services.tsx";
-import { explanationOf, hasLocks, isEtcd, isStore, verdictOf } from "./summary.ts";
+import { explanationOf, hasLocks, isEtcd, isStore, healthOf } from "./summary.ts";
 
 function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   const credentials = useState(NO_CREDENTIALS);
@@ -24,7 +24,7 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   const { answeredBy, clusterId, version, members } = cluster;
   const { tone, text } = isStale
     ? { tone: "bad", text: `Status unknown: ${answeredBy}, which serves this page, does not answer.` }
-    : verdictOf(members);
+    : healthOf(members);
   const tabs = tabsOf(groups.map(({ name }) => name));
   const wanted = currentRoute();
   const place = tabs.has(wanted.tab) ? wanted : { tab: "" };

@@ -11,7 +11,7 @@ export interface Summary extends Group {
   readonly spare: number;
 }
 
-export interface Verdict {
+export interface Health {
   readonly tone: "good" | "waiting" | "bad";
   readonly text: string;
 }
@@ -60,7 +60,7 @@ export function alarmsOf(groups: readonly Group[]): string | undefined {
 }
 
 /** Returns the page's headline, which says whether the cluster works and how many more failures it can tolerate. */
-export function verdictOf(members: readonly Member[]): Verdict {
+export function healthOf(members: readonly Member[]): Health {
   const summaries = summariesOf(members);
   const answering = members.filter(({ report }) => report !== undefined).length;
   const up = `${answering} of ${members.length} members ${answering === 1 ? "is" : "are"} up.`;

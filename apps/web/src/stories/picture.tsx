@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 import { type Size, useSize } from "../stage/picture.tsx";
 import { arrowsOf } from "./arrows.tsx";
 import type { Figure } from "./figure.tsx";
-import { visibleCards } from "./performance.ts";
+import { visibleCards } from "./simulate-story.ts";
 import { type Beat, cardText, type Moment } from "./story.ts";
 
 /** The range of widths for which the scenes lay out their figures. */

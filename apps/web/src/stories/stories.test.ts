@@ -13,7 +13,7 @@ import { PROTOCOLS } from "../protocols/catalogue.ts";
 import { STORIES, storyOf } from "./catalogue.ts";
 import { type Figure, overlap } from "./figure.tsx";
 import { Pace } from "./pace.ts";
-import { perform, visibleCards } from "./performance.ts";
+import { simulateStory, visibleCards } from "./simulate-story.ts";
 import { figuresOf, momentOf, WIDTHS } from "./picture.tsx";
 import { type Beat, cardText, type Step } from "./story.ts";
 
@@ -76,7 +76,7 @@ function beatsOf(name: string): Promise<readonly Beat[]> {
   if (!performances.has(name))
     performances.set(
       name,
-      listing.load().then(({ story }) => perform(story)),
+      listing.load().then(({ story }) => simulateStory(story)),
     );
   return performances.get(name)!;
 }
@@ -155,7 +155,7 @@ test("each story's introduction and tasks are pages of the documentation", () =>
 test("a step whose claim is false is rejected", async () => {
   const { scenes } = (await storyOf("raft")!.load()).story;
   const claiming = (step: Omit<Step, "text" | "about">) => {
-    return perform({ scenes: [{ ...scenes[1]!, steps: [{ text: "A claim", about: "log", ...step }] }] });
+    return simulateStory({ scenes: [{ ...scenes[1]!, steps: [{ text: "A claim", about: "log", ...step }] }] });
   };
   await claiming({ state: { n1: /leader/ }, messages: ["n1>n2 heartbeat"] });
   await assert.rejects(claiming({ state: { n2: /leader/ } }), /n2 is "follower/);

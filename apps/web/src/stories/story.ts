@@ -2,7 +2,7 @@
  * A story introduces a protocol to someone who has never heard of it, one sentence and one movement at a time.
  *
  * A story contains no times and no results. Each step says what is done to a simulated cluster, and what its sentence
- * claims: which messages arrive, and which state the nodes reach. `performance.ts` runs the real protocol until the
+ * claims: which messages arrive, and which state the nodes reach. `simulate-story.ts` runs the real protocol until the
  * claim has come true, and the scene draws that part of the run. A claim that never comes true is an error.
  */
 

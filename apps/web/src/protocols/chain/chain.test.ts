@@ -78,6 +78,6 @@ test("the tree of a failing seed has both final blocks, also where there is litt
   game.seek(Infinity);
   const frame = game.frame as Frame<ChainView>;
   const { blocks } = layoutOf(frame, () => undefined, { columns: 2, rows: 2 });
-  const finals = [...blocks.values()].filter(({ standing }) => standing === "final");
+  const finals = [...blocks.values()].filter(({ status }) => status === "final");
   assert.ok(new Set(finals.map(({ column }) => column)).size < finals.length);
 });

@@ -31,7 +31,7 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
       },
     ],
     opening: (session) => session.seek(OPENING_MS),
-    chronicle: () => new History(),
+    observer: () => new History(),
     explain,
     view: (process, before) => viewOf(process as unknown as ChainProcess, before),
     stateText: ({ height, head, final }) => `block ${height} (${shortOf(head)}), final up to ${final}`,

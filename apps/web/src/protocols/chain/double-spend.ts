@@ -17,7 +17,7 @@ import type { Tag } from "./words.ts";
 const SHOP = "shop";
 const ATTACKER = "attacker";
 /** The page's headline keeps showing the attack's outcome until this many blocks have followed the payment. */
-const TOLD_BLOCKS = 12;
+const HEADLINE_BLOCKS = 12;
 
 /** The latest attack, as the shop's node sees it. */
 interface Attack {
@@ -51,7 +51,7 @@ function attackOf(frame: Frame<ChainView>): Attack | undefined {
   const [chain, branch] = [chainOf(frame, seen.head), chainOf(frame, secret.head)];
   const isSecret = frame.isCut(attacker, shop);
   const depth = chain.findIndex((known) => pays(SHOP)(known) || pays(ATTACKER)(known));
-  if (!isSecret && depth > TOLD_BLOCKS) return undefined;
+  if (!isSecret && depth > HEADLINE_BLOCKS) return undefined;
   return {
     shop,
     attacker,

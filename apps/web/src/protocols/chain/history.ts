@@ -117,8 +117,8 @@ export class History implements Spectator {
   }
 }
 
-export function historyOf({ chronicle }: Frame): History {
-  return chronicle as History; // Safe: this display created the chronicle.
+export function historyOf({ observer }: Frame): History {
+  return observer as History; // Safe: this display created the observer.
 }
 
 /** Returns the blocks that have appeared by the frame's time. */

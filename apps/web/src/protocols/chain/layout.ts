@@ -3,13 +3,13 @@
 import type { Frame } from "../../play/frame.ts";
 import { blocksOf, chainOf, type KnownBlock } from "./history.ts";
 import type { ChainView } from "./view.ts";
-import type { ChainWords, Standing } from "./words.ts";
+import type { ChainWords, BlockStatus } from "./words.ts";
 
 export interface Placed {
   readonly known: KnownBlock;
   readonly column: number;
   readonly row: number;
-  readonly standing: Standing;
+  readonly status: BlockStatus;
   /** The running nodes whose chain ends in this block. */
   readonly heads: readonly string[];
 }
@@ -69,7 +69,7 @@ export function layoutOf(
       known,
       column: heights.indexOf(known.height),
       row: rows.indexOf(known.row),
-      standing: known.finalMs <= frame.atMs ? "final" : isOpen ? "open" : "stale",
+      status: known.finalMs <= frame.atMs ? "final" : isOpen ? "open" : "stale",
       heads: up.filter(({ view }) => view!.head === known.hash).map(({ id }) => id),
     });
   }

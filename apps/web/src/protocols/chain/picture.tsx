@@ -28,9 +28,9 @@ function Picture(props: PictureProps): ComponentChildren {
     <div class="chain">
       <Tree {...props} height={height - BELOW} />
       <p class="key">
-        {Object.entries(words.legend).map(([standing, text]) => (
-          <span key={standing}>
-            <i class={standing} />
+        {Object.entries(words.legend).map(([status, text]) => (
+          <span key={status}>
+            <i class={status} />
             {text}
           </span>
         ))}

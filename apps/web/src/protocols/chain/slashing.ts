@@ -11,7 +11,7 @@ import type { ChainView } from "./view.ts";
 import type { Tag } from "./words.ts";
 
 /** A double vote or its punishment stays in the headline until this many blocks have followed. */
-const TOLD_BLOCKS = 8;
+const HEADLINE_BLOCKS = 8;
 
 const LIST = new Intl.ListFormat("en-GB");
 
@@ -62,7 +62,7 @@ export function slashingButtons(frame: Frame<ChainView>, selected?: NodeId): rea
 
 export function slashingHeadline(frame: Frame<ChainView>): Headline | undefined {
   const top = heightOf(frame);
-  const recent = blocksOf(frame).filter(({ height }) => height > top - TOLD_BLOCKS);
+  const recent = blocksOf(frame).filter(({ height }) => height > top - HEADLINE_BLOCKS);
   const faulty = frame.running.filter(({ id, view }) => view!.isFaulty && view!.validators.includes(id));
   if (faulty.length > 0) {
     const votes = recent.flatMap(({ height }) => doubleVotes(frame, height));

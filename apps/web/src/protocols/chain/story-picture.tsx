@@ -25,9 +25,9 @@ import { lastUp, type Moment, valueOf } from "../../stories/story.ts";
 import { blocksOf, chainOf, type KnownBlock, votesOf } from "./history.ts";
 import { type ChainView, shortOf } from "./view.ts";
 
-type Standing = "held" | "final" | "proposed" | "discarded";
+type BlockStatus = "held" | "final" | "proposed" | "discarded";
 
-const TONES: Readonly<Record<Standing, Tone>> = {
+const TONES: Readonly<Record<BlockStatus, Tone>> = {
   held: "leading",
   final: "good",
   proposed: "pending",
@@ -104,28 +104,28 @@ function votes({ frame, beat }: Moment<ChainView>, id: string, width: number): S
 /**
  * Returns the blocks to draw: those that a server has, a proposal for the next one, and those that this step discards.
  */
-function standingsOf({ frame, beat }: Moment<ChainView>): ReadonlyMap<KnownBlock, Standing> {
+function statusesOf({ frame, beat }: Moment<ChainView>): ReadonlyMap<KnownBlock, BlockStatus> {
   const heldAt = (atMs: number): readonly KnownBlock[] => {
     return frame.nodes.flatMap(({ id }) => chainOf(frame, lastUp(frame.at(atMs), id).node(id).view!.head));
   };
   const [held, before] = [heldAt(frame.atMs), heldAt(beat.fromMs)];
   const all = blocksOf(frame);
   const proposed = all.findLast(({ height }) => held.every((each) => each.height < height));
-  const standings = new Map<KnownBlock, Standing>();
+  const statuses = new Map<KnownBlock, BlockStatus>();
   for (const known of all) {
     const isFinal = known.height > 0 && known.finalMs <= frame.atMs && !beat.hidden.has("final");
-    if (held.includes(known)) standings.set(known, isFinal ? "final" : "held");
-    else if (before.includes(known)) standings.set(known, "discarded");
-    else if (known === proposed) standings.set(known, "proposed");
+    if (held.includes(known)) statuses.set(known, isFinal ? "final" : "held");
+    else if (before.includes(known)) statuses.set(known, "discarded");
+    else if (known === proposed) statuses.set(known, "proposed");
   }
-  return standings;
+  return statuses;
 }
 
 /** Lays out the blocks from `top` downwards, with a column for each height and a row for each branch. */
 function chain(moment: Moment<ChainView>, top: number): readonly Figure[] {
   const { frame, isWide, isAbout } = moment;
-  const standings = standingsOf(moment);
-  const blocks = [...standings.keys()];
+  const statuses = statusesOf(moment);
+  const blocks = [...statuses.keys()];
   const columns = 1 + Math.max(...blocks.map(({ height }) => height));
   // Blocks that were proposed and never decided have taken rows too, so a chain without a fork is put on one row here.
   const rowOf = ({ row }: KnownBlock): number => (blocks.length === columns ? 0 : row);
@@ -143,17 +143,17 @@ function chain(moment: Moment<ChainView>, top: number): readonly Figure[] {
   };
   const figures = blocks.flatMap((known) => {
     const { x, y } = at(known);
-    const standing = standings.get(known)!;
+    const status = statuses.get(known)!;
     const heads = frame.nodes.map(({ id }) => id).filter((id) => lastUp(frame, id).node(id).view!.head === known.hash);
     const holders = heads.length > 3 ? `all ${heads.length}` : heads.join(" ");
     const side = rowOf(known) === rows[0] ? -1 : 1;
-    const label = standing === "discarded" || standing === "proposed" ? standing : frame.nodes.length > 1 && holders;
+    const label = status === "discarded" || status === "proposed" ? status : frame.nodes.length > 1 && holders;
     const art = label && (
       <>
         {heads.length > 0 && <path class="solid" data-tone="leading" d={`M0 ${-17 * side}l7 ${8 * side}h-14z`} />}
         <Words
           text={label}
-          tone={TONES[standing === "final" ? "held" : standing]}
+          tone={TONES[status === "final" ? "held" : status]}
           size={heads.length > 0 ? 14 : 13}
           isBold
         />
@@ -161,10 +161,10 @@ function chain(moment: Moment<ChainView>, top: number): readonly Figure[] {
     );
     const labelY = y + side * (height / 2 + (heads.length > 0 ? 21 : 13));
     return [
-      ...(known.parent === undefined ? [] : [link(known.hash, at(known.parent), { x, y }, width, height, standing)]),
-      { key: known.hash, x, y, ...block(moment, known, standing, width, height) },
+      ...(known.parent === undefined ? [] : [link(known.hash, at(known.parent), { x, y }, width, height, status)]),
+      { key: known.hash, x, y, ...block(moment, known, status, width, height) },
       { key: `${known.hash} label`, name: "label", x, y: labelY, width: 74, height: 20, art },
-      ...(standing === "final" ? [{ key: `${known.hash} final`, x, y: y + height / 2 + 14, ...FINAL }] : []),
+      ...(status === "final" ? [{ key: `${known.hash} final`, x, y: y + height / 2 + 14, ...FINAL }] : []),
     ];
   });
   const payment = blocks.findIndex(({ transactions }) => transactions.length > 0);
@@ -175,12 +175,12 @@ function chain(moment: Moment<ChainView>, top: number): readonly Figure[] {
 }
 
 /** Joins a block to its parent. A branch leaves the parent's lower edge. */
-function link(key: string, from: Point, to: Point, width: number, height: number, standing: Standing): Figure {
+function link(key: string, from: Point, to: Point, width: number, height: number, status: BlockStatus): Figure {
   const end = to.x - width / 2;
   const isFork = from.y !== to.y;
   const size = isFork ? 30 : Math.min(30, to.x - from.x - width + 2);
   const x = isFork ? end - 18 : (from.x + to.x) / 2;
-  const tone = standing === "discarded" ? "bad" : "plain";
+  const tone = status === "discarded" ? "bad" : "plain";
   const path = isFork
     ? `M${from.x} ${from.y + height / 2}V${to.y - 16}q0 16 16 16H${x - 0.42 * size}`
     : `M${from.x + width / 2} ${to.y}H${x - 0.42 * size}`;
@@ -196,11 +196,11 @@ function link(key: string, from: Point, to: Point, width: number, height: number
 function block(
   { frame, beat }: Moment<ChainView>,
   known: KnownBlock,
-  standing: Standing,
+  status: BlockStatus,
   width: number,
   height: number,
 ): Sketch {
-  const tone = TONES[standing];
+  const tone = TONES[status];
   const title = known.height === 0 ? "start" : `block ${known.height}`;
   const payee = known.transactions
     .flatMap((each) => paymentOf(each) ?? [])[0]
@@ -223,8 +223,8 @@ function block(
         width={width}
         height={height}
         radius={7}
-        tone={standing === "held" ? "plain" : tone}
-        look={standing === "discarded" ? "dashed" : undefined}
+        tone={status === "held" ? "plain" : tone}
+        look={status === "discarded" ? "dashed" : undefined}
       />
       <Panel y={12 - height / 2} width={width} height={24} radius={7} tone={tone} look="solid" />
       <Words
@@ -233,7 +233,7 @@ function block(
         size={width > 120 ? 16 : 13}
         tone="inverse"
         isBold
-        isStruck={standing === "discarded"}
+        isStruck={status === "discarded"}
       />
       {payee === undefined ? (
         <Icon icon={Box} y={isLarge ? middle : 12} size={isLarge ? icon + 10 : 17} tone="quiet" />
@@ -245,13 +245,13 @@ function block(
             y={isLarge ? middle + icon / 2 + 1 : 12}
             size={isLarge ? fitted(`to ${payee}`, width - 6, 17) : 13}
             isBold
-            isStruck={standing === "discarded"}
+            isStruck={status === "discarded"}
           />
         </>
       )}
       {isLarge && hasHashes && known.parent && hashOf("prev", known.parent, height / 2 - 35)}
       {isLarge && hasHashes && hashOf("hash", known, height / 2 - 13)}
-      {standing === "discarded" && <Badge icon={X} x={width / 2 - 2} y={-height / 2 + 30} size={22} tone="bad" />}
+      {status === "discarded" && <Badge icon={X} x={width / 2 - 2} y={-height / 2 + 30} size={22} tone="bad" />}
     </>
   );
   return { name: "block", width, height, art };

@@ -65,7 +65,7 @@ export function Tree({ frame, words, width, height }: TreeProps): ComponentChild
         return (
           <path
             key={placed.known.hash}
-            class={`edge ${placed.standing}${isDirect ? "" : " skips"}`}
+            class={`edge ${placed.status}${isDirect ? "" : " skips"}`}
             d={edgeOf(at(before), at(placed), sizes, width / columns)}
           />
         );
@@ -101,16 +101,16 @@ interface BoxProps extends Pick<TreeProps, "frame" | "words"> {
 }
 
 function Box({ frame, words, placed, sizes, at }: BoxProps): ComponentChildren {
-  const { known, standing, heads } = placed;
+  const { known, status, heads } = placed;
   const { width, height } = sizes;
   const name = known.height === 0 ? "genesis" : `${known.block.proposer} · ${shortOf(known.hash)}`;
   const weight = words.weightOf(known, frame);
   const tag = words.tagOf(known, frame);
-  const facts = [`Block ${known.height}`, name, weight, words.legend[standing], tag?.text];
+  const facts = [`Block ${known.height}`, name, weight, words.legend[status], tag?.text];
   if (heads.length > 0) facts.push(`head of ${heads.join(" ")}`);
   return (
     <g
-      class={`block ${standing}`}
+      class={`block ${status}`}
       transform={`translate(${at.x} ${at.y})`}
       role="listitem"
       aria-label={facts.filter(Boolean).join(", ")}

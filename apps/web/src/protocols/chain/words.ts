@@ -16,12 +16,12 @@ export interface Tag {
  * A block's status. An `open` block is on some node's chain or proposed for it, but is not final. A `stale` block is on
  * no node's chain.
  */
-export type Standing = "final" | "open" | "stale";
+export type BlockStatus = "final" | "open" | "stale";
 
 export interface ChainWords {
   /** The verb for adding a block, such as "mines" or "signs". */
   readonly proposes: string;
-  readonly legend: Readonly<Record<Standing, string>>;
+  readonly legend: Readonly<Record<BlockStatus, string>>;
   /** Describes how much support a block has: its work, its weight or its votes. */
   weightOf(known: KnownBlock, frame: Frame<ChainView>): string;
   tagOf(this: void, known: KnownBlock, frame: Frame<ChainView>): Tag | undefined;

@@ -51,7 +51,7 @@ export const display: Display<CellView> = {
     operation("Write", "w", "write", `changes ${FILE} in the cell, which invalidates the caches`),
   ],
   goals: GOALS,
-  chronicle: () => new Leases(),
+  observer: () => new Leases(),
   explain,
   view: (process, before) => viewOf(process as CellNode, before),
   stateText: ({ role, generation }) => (generation === undefined ? role : `${role}, sequencer ${generation}`),

@@ -39,7 +39,7 @@ test("a late answer to a paused client grants no lease, and does not end its gra
   assert.ok(sessions.atClient.every(({ fromMs, endMs }) => fromMs < endMs));
 });
 
-test("with drifting clocks, a lease that outlasts the master's is drawn so", async () => {
+test("with drifting clocks, a client's lease is drawn as outlasting the master's", async () => {
   const frame = await frameAt("servers=5,clients=3,bug=ignores-drift,seed=36,scenario=partitions", 20_000);
   assert.match(frame.finding!.text, /^c3 has a lease, but its session has ended/);
   const sessions = leasesOf(frame).clients.get("c3")!;

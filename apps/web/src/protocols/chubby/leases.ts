@@ -176,8 +176,8 @@ export class Leases implements Spectator {
   }
 }
 
-export function leasesOf({ chronicle }: Frame): Leases {
-  return chronicle as Leases; // Safe: this display created the chronicle.
+export function leasesOf({ observer }: Frame): Leases {
+  return observer as Leases; // Safe: this display created the observer.
 }
 
 /** The master with the latest epoch. */

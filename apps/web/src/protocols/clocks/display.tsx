@@ -76,7 +76,7 @@ export const display: Display<Copy> = {
       actions: [{ type: "jump", node, ms: JUMP_MS }],
     },
   ],
-  chronicle: () => new History(),
+  observer: () => new History(),
   explain: (message) => [
     listOf((message as Event).copy.siblings.values) || "no value",
     "The sender passes on its copy of the data together with its vector clock, and the receiver merges both.",

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { newRun, Session } from "../../play/session.ts";
 import { loadDisplay } from "../catalogue.ts";
 
-test("each task of the vector clocks is done by what it says, and not before", async () => {
+test("each goal of the vector clocks is reached by following its task, and not before", async () => {
   const display = (await loadDisplay("vector-clocks"))!;
   const session = new Session(display, newRun(display, 1));
   const reachedAfter = (...requests: readonly string[]): number => {

@@ -34,8 +34,8 @@ export class History implements Spectator {
   private simulation: { readonly now: number } = { now: 0 };
 
   /** Returns the latest points up to the frame's time, oldest first. */
-  static of({ chronicle, atMs }: Frame): readonly Point[] {
-    const { points, times } = chronicle as History; // Safe: this display created the chronicle.
+  static of({ observer, atMs }: Frame): readonly Point[] {
+    const { points, times } = observer as History; // Safe: this display created the observer.
     const end = firstAfter(times, atMs);
     return points.slice(Math.max(0, end - SHOWN), end);
   }

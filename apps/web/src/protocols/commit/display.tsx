@@ -70,7 +70,7 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
     stage: (props) => <Sequence {...props} phases={phases} />,
     operations: [TRANSACTION, UNTIL_VOTED],
     opening: (session) => session.operate(TRANSACTION, "n1"),
-    chronicle: () => new Transactions(),
+    observer: () => new Transactions(),
     explain,
     view: (process, before) => viewOf((process as Site).part, before),
     stateText: ({ text }) => text,

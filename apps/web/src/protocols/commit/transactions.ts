@@ -189,8 +189,8 @@ export class Transactions implements Spectator {
   }
 }
 
-export function transactionsOf({ chronicle }: Frame): Transactions {
-  return chronicle as Transactions; // Safe: this display created the chronicle.
+export function transactionsOf({ observer }: Frame): Transactions {
+  return observer as Transactions; // Safe: this display created the observer.
 }
 
 /** Picks the transaction to draw: the one that the run's violation mentions, or else the latest one. */

@@ -4,7 +4,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { actsOf } from "../../page/acts.tsx";
+import { faultButtonsOf } from "../../page/action-panel.tsx";
 import type { Frame, FrameNode } from "../../play/frame.ts";
 import { Messages } from "../../stage/messages.tsx";
 import { NodeButton } from "../../stage/node-button.tsx";
@@ -47,7 +47,7 @@ interface CardProps<V> extends ReplicasProps<V> {
 function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
   const { frame, node, selected, onSelect, onAct } = props;
   const { id, view } = node;
-  const isolate = actsOf(frame, id).find(({ key }) => key === "i")!;
+  const isolate = faultButtonsOf(frame, id).find(({ key }) => key === "i")!;
   const fault = frame.faultOf(id);
   return (
     <div class={fault === "" ? "replica" : "replica faulty"} role="group" aria-label={id}>

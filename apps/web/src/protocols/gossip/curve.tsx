@@ -50,14 +50,14 @@ export function Curve({ frame, width, height }: CurveProps): ComponentChildren {
       <text transform={`translate(10 ${y(total / 2)}) rotate(-90)`} text-anchor="middle">
         nodes
       </text>
-      {[...counts].map(([stance, samples]) => {
+      {[...counts].map(([belief, samples]) => {
         const points = samples.map((count, i) => [x(i / SAMPLES), y(count)] as const);
         const marked = points.filter((_, i) => (i % MARKED === 0 || i === points.length - 1) && samples[i]! > 0);
-        const marks = marked.map((point) => `M${point.join(" ")}${outlineOf(stance, 3.5)}`);
+        const marks = marked.map((point) => `M${point.join(" ")}${outlineOf(belief, 3.5)}`);
         return (
-          <g key={stance}>
-            <polyline class={stance} points={points.join(" ")} />
-            <path class={`mark ${stance}`} d={marks.join("")} />
+          <g key={belief}>
+            <polyline class={belief} points={points.join(" ")} />
+            <path class={`mark ${belief}`} d={marks.join("")} />
           </g>
         );
       })}

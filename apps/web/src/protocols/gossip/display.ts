@@ -38,7 +38,7 @@ export const display: Display<GossipView> = {
     const { nodes } = session.recording;
     session.operate(EVENT, nodes[nodes.length >> 1]!);
   },
-  chronicle: () => new Topics(),
+  observer: () => new Topics(),
   explain,
   view: (process, before) => viewOf(process as unknown as Serf, before),
   keep: labelOf,

@@ -9,7 +9,7 @@ import type { ComponentChildren } from "preact";
 import type { Frame, FrameNode } from "../../play/frame.ts";
 import type { StageProps } from "../display.ts";
 import { type Mark, outlineOf } from "./marks.tsx";
-import { stanceOf, type Topic, topicOf } from "./topic.ts";
+import { beliefOf, type Topic, topicOf } from "./topic.ts";
 import { type GossipView, recordOf, recordText } from "./view.ts";
 
 interface FieldProps extends Pick<StageProps, "width" | "height" | "selected" | "onSelect"> {
@@ -149,7 +149,7 @@ function movesOf(frame: Frame<GossipView>, grid: Grid): ReadonlyMap<Mark, readon
   const topic = topicOf(frame);
   const moves = new Map<Mark, string[]>();
   for (const [i, { view, isPaused }] of frame.nodes.entries()) {
-    const mark = view === undefined ? "down" : isPaused ? "paused" : stanceOf(view, topic);
+    const mark = view === undefined ? "down" : isPaused ? "paused" : beliefOf(view, topic);
     if (!moves.has(mark)) moves.set(mark, []);
     moves.get(mark)!.push(`M${placeOf(i, grid)}`);
   }
@@ -175,7 +175,7 @@ function stateOf({ id, view, isPaused }: FrameNode<GossipView>, topic: Topic): s
   if (view === undefined) return "is down";
   if (isPaused) return "is paused";
   if (topic.type === "event") {
-    return stanceOf(view, topic) === "informed" ? "has the event" : "does not have the event";
+    return beliefOf(view, topic) === "informed" ? "has the event" : "does not have the event";
   }
   const record = recordOf(view, topic.node);
   if (id === topic.node) return `runs, with incarnation ${record?.incarnation}`;

@@ -2,7 +2,7 @@
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";
-import { countsOf, type Stance, topicOf } from "./topic.ts";
+import { countsOf, type Belief, topicOf } from "./topic.ts";
 import type { GossipView } from "./view.ts";
 
 export const GOALS: readonly Goal<GossipView>[] = [
@@ -38,8 +38,8 @@ export const GOALS: readonly Goal<GossipView>[] = [
   },
 ];
 
-/** Whether all running nodes hold the same belief, `stance`, about the event or fault that the picture is following. */
-function isShared(frame: Frame<GossipView>, stance: Stance): boolean {
-  const count = countsOf(frame)[stance];
+/** Whether all running nodes hold the same belief, `belief`, about the event or fault that the picture is following. */
+function isShared(frame: Frame<GossipView>, belief: Belief): boolean {
+  const count = countsOf(frame)[belief];
   return count > 0 && count === frame.running.length;
 }

@@ -13,7 +13,7 @@ test("among 1,000 nodes, keys cause a false suspicion, which is refuted", async 
   await headline("n999 is suspected, but has not crashed");
   await page.keyboard.press("p");
   await headline("All nodes list n999 as alive, with incarnation 2");
-  assert.equal(await page.innerText("[data-stance=refuted] b"), "1,000");
+  assert.equal(await page.innerText("[data-belief=refuted] b"), "1,000");
   await page.click(".field svg", { position: { x: 8, y: 8 } });
   assert.equal(await page.innerText(".field p"), "n1 lists n999 as alive, incarnation 2");
 });

@@ -8,7 +8,7 @@ import { spreadOf } from "./spread.ts";
 import { countsOf } from "./topic.ts";
 import type { GossipView } from "./view.ts";
 
-test("the goals follow an event, a false suspicion and a crash, and the curve counts as the field does", () => {
+test("the goals follow an event, a false suspicion and a crash, and the chart has the same counts as the grid", () => {
   const game = new Session(display, newRun(display, 1, { nodes: 20 }));
   const reach = (goals: number): void => {
     while (game.goalsReached < goals) {
@@ -16,8 +16,8 @@ test("the goals follow an event, a false suspicion and a crash, and the curve co
       game.seek(game.nowMs + 130);
       const frame = game.frame as Frame<GossipView>;
       const { counts } = spreadOf(frame);
-      for (const stance of ["informed", "suspect", "dead", "refuted"] as const) {
-        assert.equal(counts.get(stance)?.at(-1) ?? 0, countsOf(frame)[stance]);
+      for (const belief of ["informed", "suspect", "dead", "refuted"] as const) {
+        assert.equal(counts.get(belief)?.at(-1) ?? 0, countsOf(frame)[belief]);
       }
     }
     assert.equal(game.goalsReached, goals);

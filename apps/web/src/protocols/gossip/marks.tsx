@@ -5,9 +5,9 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Stance } from "./topic.ts";
+import type { Belief } from "./topic.ts";
 
-export type Mark = Stance | "down" | "paused";
+export type Mark = Belief | "down" | "paused";
 
 /**
  * Returns the SVG path commands for a symbol with radius `r`. They are relative, and must follow a move to the symbol's

@@ -11,7 +11,7 @@ import { Curve } from "./curve.tsx";
 import { Field } from "./field.tsx";
 import { Lists } from "./lists.tsx";
 import { Icon } from "./marks.tsx";
-import { countsOf, stancesOf, topicOf } from "./topic.ts";
+import { countsOf, beliefsOf, topicOf } from "./topic.ts";
 import type { GossipView } from "./view.ts";
 
 /** The largest cluster whose member lists are still legible as a table. */
@@ -50,11 +50,11 @@ function Counts({ frame }: { readonly frame: Frame<GossipView> }): ComponentChil
   return (
     <p class="key counts">
       <b>{topic.type === "event" ? "Nodes" : `Nodes that list ${topic.node} as`}</b>
-      {stancesOf(topic).map(([stance, text]) => (
-        <span key={stance} data-stance={stance}>
-          <Icon mark={stance} />
+      {beliefsOf(topic).map(([belief, text]) => (
+        <span key={belief} data-belief={belief}>
+          <Icon mark={belief} />
           {text}
-          <b>{counts[stance].toLocaleString("en")}</b>
+          <b>{counts[belief].toLocaleString("en")}</b>
         </span>
       ))}
     </p>

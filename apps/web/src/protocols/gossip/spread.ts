@@ -4,7 +4,7 @@
  */
 
 import type { Frame } from "../../play/frame.ts";
-import { type Stance, stanceOf, topicOf } from "./topic.ts";
+import { type Belief, beliefOf, topicOf } from "./topic.ts";
 import type { GossipView } from "./view.ts";
 
 export interface Spread {
@@ -15,12 +15,12 @@ export interface Spread {
    * One curve for each belief that a node can hold, such as "suspect". It gives the number of such nodes at `SAMPLES +
    * 1` evenly spaced times, up to the moment on screen.
    */
-  readonly counts: ReadonlyMap<Stance, readonly number[]>;
+  readonly counts: ReadonlyMap<Belief, readonly number[]>;
 }
 
 interface Change {
   readonly afterMs: number;
-  readonly stance: Stance;
+  readonly belief: Belief;
   readonly by: 1 | -1;
 }
 
@@ -33,16 +33,16 @@ export function spreadOf(frame: Frame<GossipView>): Spread {
   const passedMs = frame.atMs - topicOf(frame).atMs;
   // The time axis normally ends at the last change. As long as some node still holds a suspicion, the axis extends to
   // the current time instead.
-  const suspects = changes.reduce((sum, { stance, by }) => sum + (stance === "suspect" ? by : 0), 0);
+  const suspects = changes.reduce((sum, { belief, by }) => sum + (belief === "suspect" ? by : 0), 0);
   const lastMs = changes.reduce((last, { afterMs }) => Math.max(last, afterMs), 0);
   const neededMs = suspects > 0 ? passedMs : lastMs;
   const tickMs = TICKS_MS.find((ms) => ms * TICKS >= neededMs) ?? TICKS_MS.at(-1)!;
   const spanMs = tickMs * TICKS;
   const sampleOf = (ms: number): number => Math.min(SAMPLES, Math.ceil((ms / spanMs) * SAMPLES));
-  const counts = new Map<Stance, number[]>();
-  for (const { afterMs, stance, by } of changes) {
-    if (!counts.has(stance)) counts.set(stance, Array<number>(sampleOf(passedMs) + 1).fill(0));
-    counts.get(stance)![sampleOf(afterMs)]! += by;
+  const counts = new Map<Belief, number[]>();
+  for (const { afterMs, belief, by } of changes) {
+    if (!counts.has(belief)) counts.set(belief, Array<number>(sampleOf(passedMs) + 1).fill(0));
+    counts.get(belief)![sampleOf(afterMs)]! += by;
   }
   for (const sums of counts.values()) {
     for (let i = 1; i < sums.length; i++) sums[i]! += sums[i - 1]!;
@@ -58,15 +58,15 @@ function changesOf(frame: Frame<GossipView>): readonly Change[] {
   const topic = topicOf(frame);
   const changes: Change[] = [];
   for (const { id } of frame.nodes) {
-    let before: Stance = "old";
+    let before: Belief = "old";
     for (const { atMs, value } of frame.statesOf(id, topic.atMs)) {
       const { view, isPaused } = value;
-      const stance = view === undefined || isPaused ? "old" : stanceOf(view, topic);
-      if (stance === before) continue;
+      const belief = view === undefined || isPaused ? "old" : beliefOf(view, topic);
+      if (belief === before) continue;
       const afterMs = Math.max(0, atMs - topic.atMs);
-      if (before !== "old") changes.push({ afterMs, stance: before, by: -1 });
-      if (stance !== "old") changes.push({ afterMs, stance, by: 1 });
-      before = stance;
+      if (before !== "old") changes.push({ afterMs, belief: before, by: -1 });
+      if (belief !== "old") changes.push({ afterMs, belief, by: 1 });
+      before = belief;
     }
   }
   return changes;

@@ -17,8 +17,8 @@ export type Topic = { readonly atMs: number; readonly node: NodeId } & (
   | { readonly type: "member"; readonly incarnation: number }
 );
 
-/** A stance is what one node believes about the topic. `old` means that no news has reached it yet. */
-export type Stance = "old" | "informed" | "suspect" | "dead" | "refuted";
+/** What one node believes about the topic. `old` means that no news has reached it yet. */
+export type Belief = "old" | "informed" | "suspect" | "dead" | "refuted";
 
 const NO_TOPIC: Topic = { type: "event", atMs: 0, node: "n1", ltime: 1 };
 
@@ -75,11 +75,11 @@ function nodeOf(action: Action): NodeId | undefined {
  * Returns the piece of news that the picture follows at the frame's time. Before anything has happened, this is a
  * placeholder event that no node has received.
  */
-export function topicOf({ chronicle, atMs }: Frame): Topic {
-  return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // Safe: this display created the chronicle.
+export function topicOf({ observer, atMs }: Frame): Topic {
+  return (observer as Topics).track.at(atMs) ?? NO_TOPIC; // Safe: this display created the observer.
 }
 
-export function stanceOf(view: GossipView, topic: Topic): Stance {
+export function beliefOf(view: GossipView, topic: Topic): Belief {
   if (topic.type === "event") return view.event >= topic.ltime ? "informed" : "old";
   const record = recordOf(view, topic.node);
   if (record === undefined) return "old";
@@ -88,15 +88,15 @@ export function stanceOf(view: GossipView, topic: Topic): Stance {
 }
 
 /** Counts the running nodes by what they believe about the news that the picture is following. */
-export function countsOf(frame: Frame<GossipView>): Readonly<Record<Stance, number>> {
+export function countsOf(frame: Frame<GossipView>): Readonly<Record<Belief, number>> {
   const topic = topicOf(frame);
   const counts = { old: 0, informed: 0, suspect: 0, dead: 0, refuted: 0 };
-  for (const { view } of frame.running) counts[stanceOf(view!, topic)]++;
+  for (const { view } of frame.running) counts[beliefOf(view!, topic)]++;
   return counts;
 }
 
 /** Lists what a node can believe about a piece of news, each with its text in the legend. */
-export function stancesOf(topic: Topic): readonly (readonly [Stance, string])[] {
+export function beliefsOf(topic: Topic): readonly (readonly [Belief, string])[] {
   if (topic.type === "event") {
     return [
       ["informed", "with the event"],

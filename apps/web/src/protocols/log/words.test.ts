@@ -57,11 +57,11 @@ async function shown(line: string, endMs: number) {
     others.push(text, explanation);
     pictures.push(...textsOf(display.stage({ frame, display, width: 700, height: 400 })));
   }
-  return { pictures, all: [...pictures, ...others, ...session.frame.happenings.map(({ text }) => text)] };
+  return { pictures, all: [...pictures, ...others, ...session.frame.events.map(({ text }) => text)] };
 }
 
 for (const { name, own, foreign, faults } of CASES) {
-  test(`${name}: the picture has its own words, and no text has those of another protocol`, async () => {
+  test(`${name}: the picture uses its protocol's terms, and no text uses another protocol's`, async () => {
     const { guide, messages, timer, goals, operations } = (await loadDisplay(name))!;
     const lessons = await loadLessons(PROTOCOLS.find((each) => each.name === name)!);
     const runs = [await shown(faults, 3000)];

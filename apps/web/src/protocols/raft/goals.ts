@@ -26,7 +26,7 @@ export const GOALS: readonly Goal<LogView>[] = [
       "The heartbeats stopped, so a timer ran out. Nobody votes for a node whose log is behind, so the new leader has your write.",
     isReached: (frame, sinceMs) => {
       const leader = leaderOf(frame);
-      const crash = frame.happenings.find(({ atMs, node, text }) => {
+      const crash = frame.events.find(({ atMs, node, text }) => {
         return atMs > sinceMs && /crash/.test(text) && leaderOf(frame.at(atMs - 1))?.id === node;
       });
       return leader !== undefined && crash !== undefined && leader.id !== crash.node;

@@ -43,8 +43,8 @@ export const GOALS: readonly Goal<ZabView>[] = [
     title: "Truncate",
     task: "Press Repair all, and watch the former leader's history.",
     lesson: "A follower copies its leader's history, so the stranded proposal is deleted and never applied.",
-    isReached: ({ happenings }, sinceMs) => {
-      return happenings.some(({ atMs, text }) => atMs > sinceMs && text.includes("truncates"));
+    isReached: ({ events }, sinceMs) => {
+      return events.some(({ atMs, text }) => atMs > sinceMs && text.includes("truncates"));
     },
   },
 ];

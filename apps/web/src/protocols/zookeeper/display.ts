@@ -4,7 +4,7 @@ import { serverOf, subject } from "@quorate/zookeeper/simulation";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Display, Headline } from "../display.ts";
-import { Chronicle, type Client, clientsOf } from "./chronicle.ts";
+import { ClientHistory, type Client, clientsOf } from "./client-history.ts";
 import { GOALS } from "./goals.ts";
 import { explain } from "./messages.ts";
 import { ZooKeeperPicture } from "./picture.tsx";
@@ -27,7 +27,7 @@ export const display: Display<ServerView> = {
     session.ask("n1", ["A", "lock"]);
     session.seek(OPENING_MS);
   },
-  chronicle: (tell) => new Chronicle(tell),
+  observer: (tell) => new ClientHistory(tell),
   explain,
   view: (process, before) => serverView(serverOf(process), before),
   stateText: ({ role, zxid, znodes, watches }) => {

@@ -1,7 +1,7 @@
 /** The reader's tasks for ZooKeeper. They go through the lock recipe, and show what happens when a session expires. */
 
 import type { Goal } from "../display.ts";
-import { clientsOf } from "./chronicle.ts";
+import { clientsOf } from "./client-history.ts";
 import type { ServerView } from "./view.ts";
 
 export const GOALS: readonly Goal<ServerView>[] = [
@@ -30,8 +30,8 @@ export const GOALS: readonly Goal<ServerView>[] = [
     title: "Lose a server",
     task: "Click a server that a client is connected to, and press Crash.",
     lesson: "The client moved to another server and kept its znodes, because all servers know its session.",
-    isReached: ({ happenings }, sinceMs) => {
-      return happenings.some(({ atMs, text }) => atMs > sinceMs && text.includes("continues its session"));
+    isReached: ({ events }, sinceMs) => {
+      return events.some(({ atMs, text }) => atMs > sinceMs && text.includes("continues its session"));
     },
   },
 ];

@@ -9,7 +9,7 @@ import type { ComponentChildren } from "preact";
 import type { Frame, FrameNode } from "../../play/frame.ts";
 import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
-import { clientsOf } from "./chronicle.ts";
+import { clientsOf } from "./client-history.ts";
 import { ClientCard, SessionCard } from "./sessions.tsx";
 import { Tree } from "./tree.tsx";
 import { hex, type ServerView, shownServer } from "./view.ts";

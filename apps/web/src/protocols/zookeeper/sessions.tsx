@@ -6,7 +6,7 @@ import type { Command } from "@quorate/zookeeper/simulation";
 import type { ComponentChildren } from "preact";
 
 import { tintOf } from "../log/tint.ts";
-import type { Client } from "./chronicle.ts";
+import type { Client } from "./client-history.ts";
 import { hex, type ServerView } from "./view.ts";
 
 interface ClientProps {

@@ -19,7 +19,7 @@ import {
 import { lineUp } from "../../stories/line-up.tsx";
 import { sign } from "../../stories/sketches.tsx";
 import { lastUp, type Moment, valueOf } from "../../stories/story.ts";
-import { type Client, clientsOf } from "./chronicle.ts";
+import { type Client, clientsOf } from "./client-history.ts";
 import type { ServerView, Znode } from "./view.ts";
 
 const FOLDERS = ["/members", "/lock"];

@@ -4,7 +4,7 @@ import { Bot } from "lucide";
 
 import type { Frame } from "../../play/frame.ts";
 import { type Card, type Delivery, type Request, row, type Scene, type Story } from "../../stories/story.ts";
-import { type Chronicle, clientsOf } from "./chronicle.ts";
+import { type ClientHistory, clientsOf } from "./client-history.ts";
 import { childrenOf, drawEnsemble, drawTree, shortName } from "./story-picture.tsx";
 import type { ServerView } from "./view.ts";
 
@@ -39,7 +39,7 @@ function serverCard(frame: Frame<ServerView>, id: string): Card {
 
 /** The clients have connections of their own, so their messages are taken from what the clients report. */
 function outside(frame: Frame<ServerView>): readonly Delivery[] {
-  const { events } = frame.chronicle as Chronicle; // Safe: this display created the chronicle.
+  const { events } = frame.observer as ClientHistory; // Safe: this display created the observer.
   const requests: Partial<Record<string, string>> = {
     opened: "connect",
     reconnected: "reconnect",

@@ -22,10 +22,10 @@ import {
 import { Trips } from "./trips.ts";
 
 /** A claim that has not come true after this much virtual time counts as false. */
-const PATIENCE_MS = 10_000;
+const CLAIM_TIMEOUT_MS = 10_000;
 
 /** @throws Error if a step's claim does not come true, or if the run violates one of the protocol's invariants. */
-export async function perform({ scenes }: Pick<Story, "scenes">): Promise<readonly Beat[]> {
+export async function simulateStory({ scenes }: Pick<Story, "scenes">): Promise<readonly Beat[]> {
   const routes = await Promise.all(scenes.map(({ run }) => routeAt(run)));
   return scenes.flatMap((scene, at) => {
     const session = new Session(routes[at]!.display, routes[at]!.run);
@@ -38,7 +38,7 @@ export async function perform({ scenes }: Pick<Story, "scenes">): Promise<readon
     });
     return scene.steps.map((step, i) => {
       const fromMs = session.nowMs;
-      const drawn = performStep(session, scene, step, trips);
+      const drawn = simulateStep(session, scene, step, trips);
       const hidden = new Set([...revealedBy(scene.steps.slice(i + 1)), ...revealedLater]);
       const title = scene.steps.slice(0, i + 1).findLast((each) => each.title)?.title ?? scene.title;
       return { scene, step, title, session, fromMs, toMs: session.nowMs, trips: drawn, hidden };
@@ -50,9 +50,9 @@ function revealedBy(steps: readonly Step[]): readonly string[] {
   return steps.flatMap(({ reveals = [] }) => reveals);
 }
 
-function performStep(session: Session, scene: Scene, step: Step, trips: Trips): readonly Trip[] {
+function simulateStep(session: Session, scene: Scene, step: Step, trips: Trips): readonly Trip[] {
   const { messages = [], state = {}, lastsMs = 0 } = step;
-  const lastMs = session.nowMs + PATIENCE_MS;
+  const lastMs = session.nowMs + CLAIM_TIMEOUT_MS;
   const fail = (why: string): Error => new Error(`"${step.text}" is not true in ${session.line}: ${why}`);
   const advance = (): void => {
     session.seek(session.nowMs + 1);

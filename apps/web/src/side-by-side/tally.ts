@@ -3,7 +3,7 @@
 import type { Recording } from "../play/recording.ts";
 import type { Session } from "../play/session.ts";
 import { firstAfter } from "../play/track.ts";
-import type { Group } from "./contest.ts";
+import type { Group } from "./comparison.ts";
 
 export interface Tally {
   readonly messages: number;

@@ -1,6 +1,6 @@
 /**
- * A contest runs several protocols side by side with the same seed, the same client operations and the same faults. A
- * fault targets a role, such as the leader, because each protocol may elect a different node.
+ * A comparison runs several protocols side by side with the same seed, the same client operations and the same faults.
+ * A fault targets a role, such as the leader, because each protocol may elect a different node.
  */
 
 import { RunError } from "@quorate/lab";
@@ -17,7 +17,7 @@ export interface Group {
   /** What these protocols call the node that receives client operations, such as "leader" or "coordinator". */
   readonly leader: string;
   readonly operation: string;
-  /** The first action of a new contest, for protocols that would otherwise sit idle. */
+  /** The first action of a new comparison, for protocols that would otherwise sit idle. */
   readonly opening?: Action;
   /**
    * The label of the table row that shows how long service was interrupted. `isInterrupted` decides which moments
@@ -76,10 +76,10 @@ interface Done {
   readonly action: Action;
 }
 
-/** Matches a contest as it is written in a URL, such as `logs,seed=7,until=900,do=300.ask~600.crash`. */
+/** Matches a comparison as it is written in a URL, such as `logs,seed=7,until=900,do=300.ask~600.crash`. */
 const LINE = /^([a-z]+)(?:,seed=(\d{1,9}))?(?:,until=(\d{1,7}))?(?:,do=((?:\d{1,7}\.[a-z]+~?)+))?$/;
 
-export class Contest {
+export class Comparison {
   readonly group: Group;
   readonly seed: number;
   readonly sessions: readonly Session[];
@@ -92,10 +92,10 @@ export class Contest {
   }
 
   /**
-   * Restores a contest from its form in a URL.
+   * Restores a comparison from its form in a URL.
    * @throws RunError if the text does not have the format of {@link line}.
    */
-  static async open(line: string): Promise<Contest> {
+  static async open(line: string): Promise<Comparison> {
     const [, name, seed = "1", until = "0", actions = ""] = LINE.exec(line) ?? [];
     const group = GROUPS.find((each) => each.name === name);
     if (group === undefined) throw new RunError(`"${line}" names no group of protocols, or has a malformed action`);
@@ -103,19 +103,19 @@ export class Contest {
     const runs = displays.map((display) => {
       return new Session(display!, newRun(display!, Number(seed), { nodes: 5 }));
     });
-    const contest = new Contest(group, Number(seed), runs);
+    const comparison = new Comparison(group, Number(seed), runs);
     for (const token of actions.split("~").filter((each) => each !== "")) {
       const [atMs, action = ""] = token.split(".");
       if (!Object.hasOwn(ACTIONS, action)) throw new RunError(`there is no action ${action}`);
-      contest.seek(Number(atMs) - 1);
+      comparison.seek(Number(atMs) - 1);
       // The cast is safe because `action` was just found in `ACTIONS`.
-      contest.perform(action as Action);
+      comparison.perform(action as Action);
     }
-    contest.seek(Number(until));
-    return contest;
+    comparison.seek(Number(until));
+    return comparison;
   }
 
-  /** Encodes the contest, up to the moment on screen, for use in a URL. */
+  /** Encodes the comparison, up to the moment on screen, for use in a URL. */
   get line(): string {
     const { group, seed, nowMs } = this;
     const done = this.done.filter(({ atMs }) => atMs <= nowMs);

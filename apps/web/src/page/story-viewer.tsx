@@ -5,23 +5,23 @@ import { render } from "preact";
 import { loadStyle } from "../protocols/catalogue.ts";
 import { type Listing, STORIES } from "../stories/catalogue.ts";
 import { Pace } from "../stories/pace.ts";
-import { perform } from "../stories/performance.ts";
+import { simulateStory } from "../stories/simulate-story.ts";
 import type { Beat, Story } from "../stories/story.ts";
-import { Animation, prefersStillness } from "./animation.ts";
+import { Animation, prefersReducedMotion } from "./animation.ts";
 import { saveAddress } from "./location.ts";
 import { Navigation } from "./navigation.tsx";
 import { StoryList, StoryPage } from "./story-page.tsx";
 
-interface Telling {
+interface OpenStory {
   readonly listing: Listing;
   readonly story: Story;
   readonly beats: readonly Beat[];
 }
 
-export class Storyteller {
+export class StoryViewer {
   private readonly root: HTMLElement;
   private readonly animation: Animation = new Animation((ms) => this.advance(ms));
-  private telling: Telling | undefined;
+  private current: OpenStory | undefined;
   /** Index of the step on screen. While the story's summary is shown, it is one past the last step. */
   private index = 0;
   /** The pace of the current step while it is playing. Without one, the picture shows the end of the step. */
@@ -39,7 +39,7 @@ export class Storyteller {
     await loadStyle("story");
     if (listing === undefined) return this.draw();
     const { story } = await listing.load();
-    this.telling = { listing, story, beats: await perform(story) };
+    this.current = { listing, story, beats: await simulateStory(story) };
     this.show((Math.trunc(Number(step)) || 1) - 1, false);
   }
 
@@ -49,7 +49,7 @@ export class Storyteller {
 
   /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
   press(key: string): boolean {
-    if (this.telling === undefined) return false;
+    if (this.current === undefined) return false;
     if (key === "ArrowRight" || key === " ") this.go(this.index + 1, true);
     else if (key === "ArrowLeft") this.go(this.index - 1, false);
     else return false;
@@ -57,12 +57,12 @@ export class Storyteller {
   }
 
   private go(index: number, isPlayed: boolean): void {
-    this.show(index, isPlayed && !prefersStillness());
-    saveAddress(`story/${this.telling!.listing.name}/${this.index + 1}`, "replace");
+    this.show(index, isPlayed && !prefersReducedMotion());
+    saveAddress(`story/${this.current!.listing.name}/${this.index + 1}`, "replace");
   }
 
   private show(index: number, isPlayed: boolean): void {
-    const { beats } = this.telling!;
+    const { beats } = this.current!;
     this.index = Math.min(beats.length, Math.max(0, index));
     const beat = beats[this.index];
     this.pace = isPlayed && beat !== undefined ? new Pace(beat) : undefined;
@@ -86,17 +86,17 @@ export class Storyteller {
   }
 
   private draw(): void {
-    const { telling, index } = this;
+    const { current, index } = this;
     render(
       <>
         <header>
-          <Navigation current="stories" protocol={telling?.listing.protocols[0]} />
+          <Navigation current="stories" protocol={current?.listing.protocols[0]} />
         </header>
-        {telling === undefined ? (
+        {current === undefined ? (
           <StoryList />
         ) : (
           <StoryPage
-            {...telling}
+            {...current}
             index={index}
             clockMs={this.clockMs}
             onGo={(to) => this.go(to, to > index)}

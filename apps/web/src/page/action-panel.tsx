@@ -12,7 +12,7 @@ import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 /** The largest cluster for which the page shows a button for each link and a line for each node. */
 export const FEW_NODES = 9;
 
-interface ActsProps {
+interface Props {
   readonly frame: Frame;
   readonly display: Display;
   readonly selected: NodeId | undefined;
@@ -21,7 +21,7 @@ interface ActsProps {
   readonly onButton: (button: ActionButton) => void;
 }
 
-export function Acts(props: ActsProps): ComponentChildren {
+export function ActionPanel(props: Props): ComponentChildren {
   const { frame, display, selected, onOperate, onButton } = props;
   const target = targetOf(frame, display, selected);
   return (
@@ -44,16 +44,13 @@ export function Acts(props: ActsProps): ComponentChildren {
       {selected === undefined ? (
         <p class="hint">Click a node to crash it, pause it or cut it off.</p>
       ) : (
-        <NodeActs {...props} selected={selected} />
+        <NodeFaults {...props} selected={selected} />
       )}
     </div>
   );
 }
 
-function ActionButtons({
-  buttons,
-  onButton,
-}: Pick<ActsProps, "onButton"> & { readonly buttons: readonly ActionButton[] }) {
+function ActionButtons({ buttons, onButton }: Pick<Props, "onButton"> & { readonly buttons: readonly ActionButton[] }) {
   return buttons.map((button) => (
     <button
       key={button.key}
@@ -68,11 +65,11 @@ function ActionButtons({
   ));
 }
 
-function NodeActs({ frame, selected, onAct, onButton }: ActsProps & { readonly selected: NodeId }): ComponentChildren {
+function NodeFaults({ frame, selected, onAct, onButton }: Props & { readonly selected: NodeId }): ComponentChildren {
   return (
     <div class="buttons node-acts" role="group" aria-label={`Faults of ${selected}`}>
       <strong>{selected}</strong>
-      <ActionButtons buttons={actsOf(frame, selected)} onButton={onButton} />
+      <ActionButtons buttons={faultButtonsOf(frame, selected)} onButton={onButton} />
       <span class="links">
         {frame.nodes
           .filter(({ id }) => id !== selected && frame.nodes.length <= FEW_NODES)
@@ -112,7 +109,7 @@ export function buttonsOf(frame: Frame, display: Display, selected: NodeId | und
 }
 
 /** Returns the fault buttons for one node. A button has no actions if its fault is not possible now. */
-export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
+export function faultButtonsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
   const { view, isPaused, isStalled } = frame.node(node);
   const isUp = view !== undefined;
   return [

@@ -21,21 +21,21 @@ export interface Client extends ClientState {
 
 /** Returns the lock's clients at the frame's time. A run that sends random requests has no such clients. */
 export function clientsOf(frame: Frame<ServerView>): readonly Client[] {
-  return (frame.chronicle as Chronicle).clients.at(frame.atMs) ?? [];
+  return (frame.observer as ClientHistory).clients.at(frame.atMs) ?? [];
 }
 
-export class Chronicle implements Spectator {
+export class ClientHistory implements Spectator {
   readonly clients: Track<readonly Client[]> = new Track();
   /** Everything that has happened to the clients, with the state in which it left them. */
   readonly events: (ClientEvent & { readonly atMs: number; readonly client: ClientState })[] = [];
-  private readonly tell: (sentence: Sentence) => void;
+  private readonly addEvent: (sentence: Sentence) => void;
   private simulation: { readonly now: number } = { now: 0 };
   /** The view of the most up-to-date server so far, the one with the highest zxid. */
   private latest: ServerView | undefined;
   private readonly leaders = new Set<NodeId>();
 
-  constructor(tell: (sentence: Sentence) => void) {
-    this.tell = tell;
+  constructor(addEvent: (sentence: Sentence) => void) {
+    this.addEvent = addEvent;
   }
 
   opened(simulation: { readonly now: number }): void {
@@ -57,7 +57,7 @@ export class Chronicle implements Spectator {
     if (server.role !== "leader") this.leaders.delete(node);
     else if (!this.leaders.has(node)) {
       this.leaders.add(node);
-      this.tell({ text: `${node} is the leader of the ensemble`, isMajor: true });
+      this.addEvent({ text: `${node} is the leader of the ensemble`, isMajor: true });
     }
     const before = this.latest;
     if (before !== undefined && server.store.finishedZxid <= before.zxid) return;
@@ -73,7 +73,7 @@ export class Chronicle implements Spectator {
     const paths = znodes.filter(({ owner }) => owner === session).map(({ path }) => path);
     const end = client ? `The session of client ${client.name} expires` : `Session ${hex(session)} ends`;
     const text = paths.length === 0 ? end : `${end}, which deletes ${paths.join(" and ")}`;
-    this.tell({ text, isMajor: true });
+    this.addEvent({ text, isMajor: true });
   }
 
   private onEvent(state: ClientState, event: ClientEvent): void {
@@ -85,7 +85,7 @@ export class Chronicle implements Spectator {
     });
     this.events.push({ ...event, atMs: this.simulation.now, client: state });
     const isMajor = ["acquired", "paused", "resumed", "expired"].includes(event.type);
-    this.tell({ text: `Client ${state.name} ${eventText(state, event)}`, isMajor });
+    this.addEvent({ text: `Client ${state.name} ${eventText(state, event)}`, isMajor });
   }
 
   private put(client: Client): void {

@@ -6,7 +6,7 @@ import { loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
 import { Session } from "../play/session.ts";
 import { routeAt } from "./address.ts";
-import { Animation, prefersStillness } from "./animation.ts";
+import { Animation, prefersReducedMotion } from "./animation.ts";
 import { type Chapter, Contents } from "./contents.tsx";
 import { LessonPage } from "./lesson-page.tsx";
 import { Navigation } from "./navigation.tsx";
@@ -22,7 +22,7 @@ const CHAPTERS: readonly Chapter[] = await Promise.all(
 );
 const LESSONS = CHAPTERS.flatMap(({ lessons }) => lessons);
 
-interface Reading {
+interface OpenLesson {
   readonly lesson: Lesson;
   readonly session: Session;
   /** Index of the lesson's current step. It equals the number of steps once the lesson is finished. */
@@ -31,9 +31,9 @@ interface Reading {
   readonly chosen: number | undefined;
 }
 
-export class Book {
+export class LessonViewer {
   private readonly root: HTMLElement;
-  private reading: Reading | undefined;
+  private current: OpenLesson | undefined;
   private readonly animation: Animation = new Animation((ms) => this.advance(ms));
 
   constructor(root: HTMLElement) {
@@ -52,7 +52,7 @@ export class Book {
     const session = new Session(display, run);
     const index = Math.min(lesson.steps.length, Math.max(0, (Number(step) || 1) - 1));
     session.seek(lesson.steps[index]?.atMs ?? lesson.endMs);
-    this.reading = { lesson, session, step: index, chosen: undefined };
+    this.current = { lesson, session, step: index, chosen: undefined };
     this.draw();
     focus("main h1");
   }
@@ -65,20 +65,20 @@ export class Book {
    * The virtual time at which playback stops: at the current question until it is answered, and then at the next one.
    */
   private get endMs(): number {
-    const { lesson, step, chosen } = this.reading!;
+    const { lesson, step, chosen } = this.current!;
     const next = chosen === undefined ? step : step + 1;
     return lesson.steps[next]?.atMs ?? lesson.endMs;
   }
 
   private choose(answer: number): void {
     // The picture stays where it is, because the explanation refers to the moment of the question.
-    this.reading = { ...this.reading!, chosen: answer };
+    this.current = { ...this.current!, chosen: answer };
     this.draw();
     focus("#next");
   }
 
   private advance(passedMs: number): void {
-    const { session, lesson, step } = this.reading!;
+    const { session, lesson, step } = this.current!;
     const fromMs = lesson.steps[step]!.atMs;
     const speed = Math.max(session.display.speed ?? USUAL_SPEED, (this.endMs - fromMs) / LONGEST_MS);
     session.seek(Math.min(this.endMs, session.nowMs + passedMs * speed));
@@ -87,10 +87,10 @@ export class Book {
   }
 
   private next(): void {
-    const { lesson, step, session } = this.reading!;
+    const { lesson, step, session } = this.current!;
     this.animation.stop();
     session.seek(this.endMs);
-    this.reading = { lesson, session, step: step + 1, chosen: undefined };
+    this.current = { lesson, session, step: step + 1, chosen: undefined };
     history.replaceState(null, "", `#lessons/${lesson.name}/${step + 2}`);
     this.draw();
     // Move the focus to the next question, because the focused button is gone and the question appears above where the
@@ -100,34 +100,34 @@ export class Book {
 
   /** Plays the run from the answered question up to the next one. */
   private watch(): void {
-    const { lesson, step, session } = this.reading!;
-    session.seek(prefersStillness() ? this.endMs : lesson.steps[step]!.atMs);
+    const { lesson, step, session } = this.current!;
+    session.seek(prefersReducedMotion() ? this.endMs : lesson.steps[step]!.atMs);
     this.animation.start();
   }
 
   /** Handles a key press, and returns whether the key chose an answer. */
   press(key: string): boolean {
-    const { reading } = this;
-    const step = reading?.lesson.steps[reading.step];
+    const { current } = this;
+    const step = current?.lesson.steps[current.step];
     const answer = Number(key) - 1;
-    if (reading?.chosen !== undefined || step?.answers[answer] === undefined) return false;
+    if (current?.chosen !== undefined || step?.answers[answer] === undefined) return false;
     this.choose(answer);
     return true;
   }
 
   private draw(): void {
-    const { reading } = this;
+    const { current } = this;
     render(
       <>
         <header>
-          <Navigation current="lessons" protocol={reading?.session.run.subject} />
+          <Navigation current="lessons" protocol={current?.session.run.subject} />
         </header>
-        {reading === undefined ? (
+        {current === undefined ? (
           <Contents chapters={CHAPTERS} />
         ) : (
           <LessonPage
-            {...reading}
-            next={LESSONS[LESSONS.indexOf(reading.lesson) + 1]}
+            {...current}
+            next={LESSONS[LESSONS.indexOf(current.lesson) + 1]}
             onChoose={(answer) => this.choose(answer)}
             onNext={() => this.next()}
             onWatch={() => this.watch()}

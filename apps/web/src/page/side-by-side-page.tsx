@@ -3,8 +3,8 @@
 import { RunError } from "@quorate/lab";
 import { type ComponentChildren, render } from "preact";
 
-import { Contest, type Action, type Group, GROUPS } from "../beside/contest.ts";
-import { tallyOf } from "../beside/tally.ts";
+import { Comparison, type Action, type Group, GROUPS } from "../side-by-side/comparison.ts";
+import { tallyOf } from "../side-by-side/tally.ts";
 import type { Session } from "../play/session.ts";
 import { Picture } from "../stage/picture.tsx";
 import { Controls } from "./controls.tsx";
@@ -16,12 +16,12 @@ import { Problem } from "./problem.tsx";
 const PREFIX = "side-by-side";
 const START = "logs";
 
-export class Beside {
+export class SideBySide {
   private readonly root: HTMLElement;
   private readonly player: Player = new Player(() => {
     this.save(this.player.isPlaying ? "follow" : "replace");
   });
-  private contest: Contest | undefined;
+  private comparison: Comparison | undefined;
 
   constructor(root: HTMLElement) {
     this.root = root;
@@ -34,15 +34,15 @@ export class Beside {
   async open(hash: string): Promise<void> {
     const line = hash.split("/")[1] || START;
     try {
-      this.contest = await Contest.open(line);
+      this.comparison = await Comparison.open(line);
     } catch (error) {
       if (!(error instanceof RunError)) throw error;
       return render(<Problem text={error.message} start={`#${PREFIX}`} />, this.root);
     }
-    this.player.load(this.contest);
+    this.player.load(this.comparison);
     if (!/until=|do=/.test(line)) {
-      const { opening } = this.contest.group;
-      if (opening !== undefined) this.contest.perform(opening);
+      const { opening } = this.comparison.group;
+      if (opening !== undefined) this.comparison.perform(opening);
       this.player.autoplay();
     }
     this.draw();
@@ -53,41 +53,41 @@ export class Beside {
   }
 
   private perform(action: Action): void {
-    this.contest!.perform(action);
+    this.comparison!.perform(action);
     this.save("push");
   }
 
   private save(how: Saving): void {
-    saveAddress(`${PREFIX}/${this.contest!.line}`, how);
+    saveAddress(`${PREFIX}/${this.comparison!.line}`, how);
     this.draw();
   }
 
   /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
   press(key: string): boolean {
-    if (this.contest === undefined) return false;
-    const action = actionsOf(this.contest.group).find((each) => each.key === key)?.action;
+    if (this.comparison === undefined) return false;
+    const action = actionsOf(this.comparison.group).find((each) => each.key === key)?.action;
     if (action === undefined) return this.player.press(key);
     this.perform(action);
     return true;
   }
 
   private draw(): void {
-    const contest = this.contest!;
+    const comparison = this.comparison!;
     render(
       <>
         <header>
           <Navigation current="side-by-side" />
-          <Choice contest={contest} />
+          <Choice comparison={comparison} />
         </header>
         <main class="beside">
           <div class="headline">
             <h1>Compare protocols under the same failures</h1>
-            <p>{`Each button acts on all of these clusters at once, and each cluster has its own ${contest.group.leader}.`}</p>
+            <p>{`Each button acts on all of these clusters at once, and each cluster has its own ${comparison.group.leader}.`}</p>
           </div>
-          <Actions group={contest.group} onPerform={(action) => this.perform(action)} />
-          <Tallies contest={contest} />
+          <Actions group={comparison.group} onPerform={(action) => this.perform(action)} />
+          <Tallies comparison={comparison} />
           <div class="clusters">
-            {contest.sessions.map((session) => (
+            {comparison.sessions.map((session) => (
               <Cluster key={session.display.title} session={session} />
             ))}
           </div>
@@ -101,9 +101,9 @@ export class Beside {
 
 /**
  * Lets the reader pick other protocols or another seed. Both controls only change the URL, which then opens the new
- * contest.
+ * comparison.
  */
-function Choice({ contest: { group, seed } }: { readonly contest: Contest }): ComponentChildren {
+function Choice({ comparison: { group, seed } }: { readonly comparison: Comparison }): ComponentChildren {
   return (
     <>
       <select
@@ -152,7 +152,7 @@ function Actions({
   );
 }
 
-function Tallies({ contest: { sessions, group } }: { readonly contest: Contest }) {
+function Tallies({ comparison: { sessions, group } }: { readonly comparison: Comparison }) {
   return (
     <section class="card tallies" aria-label="Counts">
       <table>
