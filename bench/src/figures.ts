@@ -4,7 +4,7 @@
 export type Unit = "/s" | "µs" | "ms" | "s" | "%" | "bytes" | "MB" | "requests" | "statements" | "seeds";
 
 /** One quantity, measured for Quorate and for another system. Each list has one value for each round. */
-export interface Contest {
+export interface Rounds {
   readonly unit: Unit;
   readonly ours: readonly number[];
   readonly theirs: readonly number[];
@@ -16,7 +16,7 @@ export function median(values: readonly number[]): number {
 }
 
 /** Formats rounds as "1,230 ms (1,100–1,400)". The range is left out if all rounds gave the same value. */
-export function figure(values: readonly number[], unit: Unit): string {
+export function medianText(values: readonly number[], unit: Unit): string {
   const [middle, low, high] = [median(values), Math.min(...values), Math.max(...values)].map((value) =>
     rounded(value).toLocaleString("en", { maximumSignificantDigits: 3 }),
   );
@@ -27,16 +27,16 @@ export function figure(values: readonly number[], unit: Unit): string {
  * Returns how many times better Quorate's median is: above 1 for a win, and below 1 for a loss. If the two ranges
  * overlap, the result is exactly 1, because the rounds have not shown a difference.
  */
-export function advantage(contest: Contest): number {
+export function advantage(rounds: Rounds): number {
   // Compare the values as they are printed, so that a reader who compares the ranges comes to the same verdict.
-  const [ours, theirs] = [contest.ours.map(rounded), contest.theirs.map(rounded)];
+  const [ours, theirs] = [rounds.ours.map(rounded), rounds.theirs.map(rounded)];
   if (Math.min(...ours) <= Math.max(...theirs) && Math.min(...theirs) <= Math.max(...ours)) return 1;
-  return contest.unit === "/s" ? median(ours) / median(theirs) : median(theirs) / median(ours);
+  return rounds.unit === "/s" ? median(ours) / median(theirs) : median(theirs) / median(ours);
 }
 
-/** Puts a contest's result into words: "3.3× better", "1.5× worse" or "tie". */
-export function verdict(contest: Contest): string {
-  const ratio = advantage(contest);
+/** Puts a comparison's result into words: "3.3× better", "1.5× worse" or "tie". */
+export function verdict(rounds: Rounds): string {
+  const ratio = advantage(rounds);
   if (ratio === 1) return "tie";
   const factor = Math.max(ratio, 1 / ratio);
   const digits = factor < 1.1 ? 2 : factor < 10 ? 1 : 0;

@@ -1,6 +1,6 @@
 /** Collects what each round of a benchmark has measured. The summary reads these values from the output of `--json`. */
 
-import { figure, type Unit, verdict } from "./figures.ts";
+import { medianText, type Unit, verdict } from "./figures.ts";
 import { report } from "./report.ts";
 
 /** The name under which a benchmark records this checkout's results. All other systems are compared with this one. */
@@ -44,7 +44,7 @@ export class Samples {
         return {
           measurement: index === 0 ? what : "",
           system,
-          "median (range)": figure(theirs, unit),
+          "median (range)": medianText(theirs, unit),
           "result for Quorate": ours === undefined ? "" : verdict({ unit, ours, theirs }),
         };
       }),

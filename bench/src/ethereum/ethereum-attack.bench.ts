@@ -2,7 +2,7 @@
  * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers pending.
  * For each attack we measure the rate of final transfers and the peak memory of the largest honest validator. The baseline
  * is a run in which the fourth validator is merely stopped.
- * The first validator has a follower, which is the only node that lets the attacker's strangers in.
+ * The first validator has a follower, which is the only node that accepts the attacker's unknown nodes.
  *
  *     npm run bench -w bench -- ethereum-attack [--quick] [--blocks N] [--only ATTACK,…]
  *

@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import type { Mesh } from "quorate/mesh";
 
-import { obey } from "./controlled.ts";
+import { serveCalls } from "./controlled.ts";
 import { cpuMsOf, joinedAt } from "./local-mesh.ts";
 
 export interface Round {
@@ -71,7 +71,7 @@ function publish(message: Message): void {
   else mesh.publish("news", message);
 }
 
-obey<Commands>({
+serveCalls<Commands>({
   async joinMesh(seeds) {
     mesh = await joinedAt(seeds);
     mesh.subscribe("news", onMessage);

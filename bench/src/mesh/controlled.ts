@@ -8,7 +8,7 @@ export class Controlled<Commands extends Functions<Commands>> {
   private readonly child: ChildProcess;
   private readonly calls: ((value: never) => void)[] = [];
 
-  /** @param program - A module that calls {@link obey}. */
+  /** @param program - A module that calls {@link serveCalls}. */
   constructor(program: URL, args: readonly string[] = []) {
     this.child = fork(program, args);
     this.child.on("message", ({ id, value }: { id: number; value: never }) => this.calls[id]!(value));
@@ -28,7 +28,7 @@ export class Controlled<Commands extends Functions<Commands>> {
 }
 
 /** Runs the parent's calls in this process, which ends with its parent. */
-export function obey<Commands extends Functions<Commands>>(commands: Commands): void {
+export function serveCalls<Commands extends Functions<Commands>>(commands: Commands): void {
   process.on("disconnect", () => process.exit());
   process.on("message", ({ id, name, args }: { id: number; name: keyof Commands; args: unknown[] }) => {
     const result: unknown = Reflect.apply(commands[name], undefined, args);

@@ -6,7 +6,7 @@ import { setImmediate, setTimeout } from "node:timers/promises";
 import { usedBytes } from "@quorate/testkit/memory";
 import type * as MeshModule from "quorate/mesh";
 
-import { obey } from "./controlled.ts";
+import { serveCalls } from "./controlled.ts";
 
 // The module's URL is an argument, so that the same code can measure another checkout.
 const { Mesh } = (await import(process.argv[2]!)) as typeof MeshModule;
@@ -76,4 +76,4 @@ const commands: Commands = {
   usedBytes,
 };
 
-obey(commands);
+serveCalls(commands);

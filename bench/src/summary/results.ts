@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 
-import { type Contest, rounded } from "../figures.ts";
+import { type Rounds, rounded } from "../figures.ts";
 import { type Measurement, OURS } from "../samples.ts";
 import { PRODUCTS } from "./products.ts";
 
 /** One row of the page. */
-export interface Comparison extends Contest {
+export interface Comparison extends Rounds {
   readonly what: string;
   /** The system that Quorate is compared with, with its version. */
   readonly peer: string;

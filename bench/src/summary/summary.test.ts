@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { figure, verdict } from "../figures.ts";
+import { medianText, verdict } from "../figures.ts";
 import { plot } from "./plot.ts";
 import { PRODUCTS } from "./products.ts";
 import { type Comparison, comparisonsIn, type Result } from "./results.ts";
@@ -26,9 +26,9 @@ function resultOf(product: string, comparisons: readonly Comparison[], date = "2
 }
 
 test("a figure is the median of its rounds, with their range", () => {
-  assert.equal(figure([9000, 1234, 800], "ms"), "1,230 ms (800–9,000)");
-  assert.equal(figure([1, 2, 4, 9], "s"), "3 s (1–9)");
-  assert.equal(figure([38, 38, 38], "bytes"), "38 bytes");
+  assert.equal(medianText([9000, 1234, 800], "ms"), "1,230 ms (800–9,000)");
+  assert.equal(medianText([1, 2, 4, 9], "s"), "3 s (1–9)");
+  assert.equal(medianText([38, 38, 38], "bytes"), "38 bytes");
 });
 
 test("a higher rate is a win, a higher cost is a loss, and ranges that overlap as printed are a tie", () => {

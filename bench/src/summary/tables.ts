@@ -1,6 +1,6 @@
 /** Formats the results as Markdown, and puts them between the marks of the two pages that show them. */
 
-import { advantage, figure, verdict } from "../figures.ts";
+import { advantage, medianText, verdict } from "../figures.ts";
 import { PRODUCTS } from "./products.ts";
 import { againstOthers, type Comparison, type Result } from "./results.ts";
 
@@ -62,7 +62,7 @@ export function tablesOf({ comparisons }: Result): string {
 }
 
 function cellsOf(row: Comparison): readonly string[] {
-  return [row.what, figure(row.ours, row.unit), figure(row.theirs, row.unit), verdict(row)];
+  return [row.what, medianText(row.ours, row.unit), medianText(row.theirs, row.unit), verdict(row)];
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {

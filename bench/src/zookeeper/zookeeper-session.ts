@@ -15,7 +15,7 @@ const SESSION_MS = 30_000;
 const HANDSHAKE_MS = 10_000;
 const RETRY_MS = 5;
 /** How long a server may take to start, or to find a new leader. */
-const PATIENCE_MS = 120_000;
+const SERVER_WAIT_MS = 120_000;
 const OPEN_ACL = Buffer.concat([int(1), int(31), text("world"), text("anyone")]);
 
 export function create(path: string, dataBytes: number): Buffer {
@@ -99,7 +99,7 @@ export class ZooKeeperSession {
    * @throws ConnectionLost after two minutes.
    */
   static async openWith(request: Buffer, host: string, port: number, bufferBytes?: number): Promise<ZooKeeperSession> {
-    for (const deadline = performance.now() + PATIENCE_MS; ; await pause(RETRY_MS)) {
+    for (const deadline = performance.now() + SERVER_WAIT_MS; ; await pause(RETRY_MS)) {
       try {
         const session = await ZooKeeperSession.open(host, port, bufferBytes);
         await session.call(request);

@@ -5,7 +5,7 @@ import { BlockSources } from "./block-sources.ts";
 
 const BLOCK = { hash: "h", height: 1 };
 
-const isKnown = (node: string): boolean => !node.startsWith("stranger");
+const isKnown = (node: string): boolean => !node.startsWith("unknown");
 
 /** Lets `nodes` announce a block, and returns the nodes that are then asked for it, in order. */
 function askedAfter(sources: BlockSources, now: number, ...nodes: readonly string[]): string[] {
@@ -44,13 +44,13 @@ test("a node that hands out one block at a time must take turns with the others"
   assert.deepEqual(askedAfter(sources, 1, "a"), ["a"]);
 });
 
-test("any number of strangers neither delay the request to a peer nor make the node forget it", () => {
+test("any number of unknown nodes neither delay the request to a peer nor make the node forget it", () => {
   const sources = new BlockSources(5000);
-  for (let i = 0; i < 1000; i++) sources.add(i === 500 ? "a" : `stranger${i}`, BLOCK, isKnown);
+  for (let i = 0; i < 1000; i++) sources.add(i === 500 ? "a" : `unknown${i}`, BLOCK, isKnown);
   assert.deepEqual(askedAfter(sources, 0), ["a"]);
 });
 
-test("neighbours with ever new names do not shut out a node that was slow once", () => {
+test("neighbours that keep changing their names cannot starve a node that was slow once", () => {
   const sources = new BlockSources(5000);
   const [offer, always] = [{ hash: "h", height: 9 }, () => true];
   sources.add("honest", offer, always);

@@ -4,7 +4,7 @@
  *
  * A node may announce blocks and then withhold them. If its answer is late or contains nothing new, it counts as _slow_
  * until it delivers a new block. A slow node is asked last, and its answer is not awaited. It can therefore delay
- * this node only once, not for every block. A stranger is always treated in that way, because it can take a new name.
+ * this node only once, not for every block. An unknown node always counts as slow, because it can take a new name.
  *
  * The others take turns, so a node that hands out one block at a time cannot hold this one back. Only a node that has
  * just delivered a full batch is asked again at once.
@@ -34,7 +34,8 @@ interface Source {
   passedOver: number;
 }
 
-interface Turn {
+/** The request to send next. */
+interface NextFetch {
   readonly node: NodeId;
   readonly offer: Offer;
   readonly isAwaited: boolean;
@@ -42,7 +43,10 @@ interface Turn {
 }
 
 const SOURCES_MAX = 256;
-/** A slow node is asked after this many others at the latest. Neighbours with ever new names could otherwise shut it out. */
+/**
+ * A slow node is asked after this many others at the latest. Neighbours that keep changing their names could otherwise
+ * starve it.
+ */
 const PASSED_OVER_MAX = 8;
 
 export class BlockSources {
@@ -81,7 +85,7 @@ export class BlockSources {
    * caller must set a timeout that calls {@link expire}.
    * @param isKnown - Whether a node is a peer, a neighbour or a contact.
    */
-  take(now: number, isMissing: (offer: Offer) => boolean, isKnown: (node: NodeId) => boolean): Turn | undefined {
+  take(now: number, isMissing: (offer: Offer) => boolean, isKnown: (node: NodeId) => boolean): NextFetch | undefined {
     if (this.awaited !== undefined) return undefined;
     const ready = [...this.sources].filter(([, source]) => {
       if (source.offer !== undefined && !isMissing(source.offer)) source.offer = undefined;
@@ -109,15 +113,15 @@ export class BlockSources {
 
   /**
    * Records that a node has answered.
-   * @param news - How many of the answer's blocks this node lacked: none, some, or a whole batch.
+   * @param newBlocks - How many of the answer's blocks this node lacked: none, some, or a whole batch.
    */
-  answered(node: NodeId, news: "none" | "some" | "batch"): void {
+  answered(node: NodeId, newBlocks: "none" | "some" | "batch"): void {
     if (this.awaited === node) this.awaited = undefined;
     const source = this.sources.get(node);
     if (source === undefined) return;
     source.askedAt = undefined;
-    source.isSlow = news === "none";
-    source.isStreaming = news === "batch";
+    source.isSlow = newBlocks === "none";
+    source.isStreaming = newBlocks === "batch";
   }
 
   /** Stops waiting for a late answer and marks its node as slow. The answer is still accepted if it arrives. */

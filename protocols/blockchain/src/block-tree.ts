@@ -30,7 +30,7 @@ export function idOf({ hash, block }: Entry<unknown>): BlockId {
  * How the chain changed when the head moved: it lost the blocks `removed` (newest first), then gained `added` (oldest
  * first).
  */
-export interface Switch {
+export interface HeadChange {
   readonly removed: readonly Hash[];
   readonly added: readonly Hash[];
 }
@@ -100,7 +100,7 @@ export class BlockTree<S> {
     for (const each of removed) this.entries.delete(each);
   }
 
-  moveHead(to: Hash): Switch {
+  moveHead(to: Hash): HeadChange {
     const removed: Hash[] = [];
     const added: Hash[] = [];
     let old = this.head;

@@ -107,8 +107,8 @@ export class ChainDownload {
   }
 
   /**
-   * Takes from each source in turn the blocks that it has beyond those before. So a source that pretends to have a short
-   * chain does no harm. Returns `again` if the node cannot rely on its chain yet.
+   * Asks each source in turn for the blocks that this node still lacks, so a source that pretends to have a short chain
+   * does no harm. Returns `again` if the node cannot rely on its chain yet.
    * @param latestS - The latest timestamp that a block may have.
    */
   *download(sources: readonly NodeId[], latestS: number): Steps<"done" | "again" | Conflict> {
@@ -123,7 +123,7 @@ export class ChainDownload {
     // A source that is new itself knows nothing, so it counts neither as an answer nor as a missing one.
     const witnesses = outcomes.filter((each) => each !== "unready");
     const answers = witnesses.filter((each) => each === "same" || each === "behind").length;
-    return outcomes.includes("same") && this.isVouchedFor(answers, witnesses.length) ? "done" : "again";
+    return outcomes.includes("same") && this.isReliable(answers, witnesses.length) ? "done" : "again";
   }
 
   /**
@@ -140,10 +140,11 @@ export class ChainDownload {
   }
 
   /**
-   * Whether the chain has the trusted block. Without one, more than a third of the sources must have answered, so that
-   * a liar cannot win merely by being the first. In a short list one liar is more than a third, so two must have answered.
+   * Whether this node can rely on the chain, which it can if that contains the trusted block. Without a trusted block,
+   * more than a third of the sources must have answered, so that a liar cannot win merely by being the first. In a
+   * short list one liar is more than a third, so two must have answered.
    */
-  protected isVouchedFor(answers: number, sources: number): boolean {
+  protected isReliable(answers: number, sources: number): boolean {
     const { trustedHeight } = this.config;
     return trustedHeight > 0 ? this.height >= trustedHeight : 3 * answers > sources && answers >= Math.min(2, sources);
   }
@@ -197,7 +198,7 @@ export class ChainDownload {
     const { rules, crypto, faultOf } = this.config;
     const verified = verifyNext(rules, crypto, this.last, block);
     if (typeof verified === "string") return `breaks a rule: ${verified}`;
-    if (crypto.hash(block.payload) !== block.payloadHash) return "breaks a rule: a header has the payload's hash";
+    if (crypto.hash(block.payload) !== block.payloadHash) return "breaks a rule: the payload must match its hash";
     const fault = faultOf(block);
     if (fault === undefined) this.tail.push({ ...verified, header: block });
     return fault;

@@ -24,7 +24,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import { Allowances, STRANGERS } from "./allowances.ts";
+import { RateLimiter, UNKNOWN_NODES } from "./rate-limiter.ts";
 import { BlockSources, type Offer } from "./block-sources.ts";
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
@@ -51,8 +51,8 @@ export type Verdict = Extract<EngineRequest, { readonly type: "verdict" }>;
 /** How many hashes of invalid blocks are remembered, so that those blocks are not executed again. */
 const INVALID_MAX = 1_024;
 /**
- * Another node is sent at most this many times `batchBytes` in a second. A small block counts as so large that the
- * allowance is enough for the square of this number times `batchBlocks`.
+ * The rate limit for sending blocks to one node, as a multiple of `batchBytes` per second. Each block is charged a
+ * minimum size, which also limits small blocks to 16 times `batchBlocks` per second.
  */
 const BATCHES_PER_SECOND = 4;
 /** A follower whose head is older than this asks its contacts for theirs, in case its neighbours withhold blocks. */
@@ -65,7 +65,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   catchUp: Engine["catchUp"];
   private readonly invalid: BoundedMap<Hash, true> = new BoundedMap(INVALID_MAX);
   /** Unix time in milliseconds when `ctx.now` was 0. Undefined until the execution layer has sent the time. */
-  private epochMs: number | undefined;
+  private unixOffsetMs: number | undefined;
   /** The value of `ctx.now` when this node got its present head. */
   private headSince = 0;
 
@@ -76,14 +76,14 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   protected peers: readonly NodeId[];
   /** The gossip neighbours that are not also peers, each with the last head that it announced. */
   private neighbours: Map<NodeId, Hash | undefined> = new Map();
-  /** The nodes that a follower's operator has named. Unlike neighbours, no stranger can displace them. */
+  /** The nodes that a follower's operator has named. Unlike neighbours, they cannot be displaced by unknown nodes. */
   private contacts: readonly NodeId[] = [];
   private readonly sources: BlockSources;
   /** The nodes that have asked for old blocks, which the execution layer is still reading from its archive. */
   private readonly reading: Set<NodeId> = new Set();
   /** How many bytes of blocks each node may still fetch (blockchain-B2). */
-  private readonly allowances: Allowances;
-  /** The peers and neighbours whose request waits for their allowance, each with the height that it asked for. */
+  private readonly limiter: RateLimiter;
+  /** The peers and neighbours whose request is delayed by the rate limit, each with the height that it asked for. */
   private readonly postponed: Map<NodeId, number> = new Map();
   /** Whether the last answer with new blocks said that more would follow. */
   private expectsMore = false;
@@ -102,7 +102,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.rules = rules;
     this.peers = Object.freeze([...config.peers]);
     this.sources = new BlockSources(config.fetchMs);
-    this.allowances = new Allowances(BATCHES_PER_SECOND * config.batchBytes);
+    this.limiter = new RateLimiter(BATCHES_PER_SECOND * config.batchBytes);
     const { genesis, checkpoint } = config;
     const first = checkpoint ?? { block: genesis, state: rules.initial(genesis), updates: [] };
     this.tree = new BlockTree(this.rootEntry(first));
@@ -165,7 +165,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private answer(ctx: Ctx, request: EngineRequest): EngineResponse {
     switch (request.type) {
       case "clock":
-        this.epochMs = request.unixMs - ctx.now;
+        this.unixOffsetMs = request.unixMs - ctx.now;
         this.schedule(ctx);
         return "done";
       case "peers":
@@ -239,7 +239,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return [];
   }
 
-  /** Only an engine that sets time limits on validation has to handle this. */
+  /** Called when a block's validation has exceeded its time limit. Only proof of stake sets such limits. */
   protected onLate(_ctx: Ctx, _hash: Hash): void {}
 
   protected onVerdict(ctx: Ctx, { hash, isValid, updates = [] }: Verdict): void {
@@ -316,7 +316,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   /** The current Unix time in milliseconds; undefined until the execution layer has sent the time. */
   protected unixMs(ctx: Ctx): number | undefined {
-    return this.epochMs === undefined ? undefined : this.epochMs + ctx.now;
+    return this.unixOffsetMs === undefined ? undefined : this.unixOffsetMs + ctx.now;
   }
 
   /**
@@ -339,11 +339,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   private get isBlockWanted(): boolean {
-    return this.wanted === this.head.height + 1 || this.hasNews();
+    return this.wanted === this.head.height + 1 || this.needsBlock();
   }
 
   /** Whether the consensus engine needs a block for its own purposes, such as to cast a vote on a validator. */
-  protected hasNews(): boolean {
+  protected needsBlock(): boolean {
     return false;
   }
 
@@ -457,7 +457,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   /** Returns the consensus state after a block, or the text of the rule that the block breaks. */
   protected stateAfter(parent: Entry<S>, block: Block): S | string {
     const { crypto } = this.config;
-    if (crypto.hash(block.payload) !== block.payloadHash) return "a header has the payload's hash";
+    if (crypto.hash(block.payload) !== block.payloadHash) return "the payload must match its hash";
     return stateAfter(this.rules, crypto, { ...parent, header: parent.block }, block);
   }
 
@@ -534,7 +534,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    */
   private fetch(ctx: Ctx): void {
     // A node that does not know the time accepts no block, so it would fetch the same ones again and again.
-    if (this.tree.isWaiting || this.epochMs === undefined) return;
+    if (this.tree.isWaiting || this.unixOffsetMs === undefined) return;
     const isKnown = (node: NodeId) => this.isKnown(node);
     const next = this.sources.take(ctx.now, (offer) => this.lacks(offer), isKnown);
     if (next === undefined) return;
@@ -575,18 +575,18 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     // Allow only one pending archive read for each requesting node.
     if (this.reading.has(to)) return;
     this.reading.add(to);
-    // Charge for the read at once, because many strangers could ask before the first is answered.
+    // Charge for the read at once, because many unknown nodes could ask before the first is answered.
     this.charge(ctx, to, config.batchBytes / BATCHES_PER_SECOND ** 2);
     const count = Math.min(config.batchBlocks, tree.root.block.height - from + 1);
     ctx.output({ type: "read", to, from, count, bytes: config.batchBytes });
   }
 
   protected mayFetch(ctx: Ctx, node: NodeId): boolean {
-    return this.allowances.waitMs(ctx.now, this.isKnown(node) ? node : STRANGERS) === 0;
+    return this.limiter.waitMs(ctx.now, this.isKnown(node) ? node : UNKNOWN_NODES) === 0;
   }
 
   private charge(ctx: Ctx, node: NodeId, bytes: number): void {
-    this.allowances.spend(ctx.now, this.isKnown(node) ? node : STRANGERS, bytes);
+    this.limiter.spend(ctx.now, this.isKnown(node) ? node : UNKNOWN_NODES, bytes);
   }
 
   private sendBlocks(ctx: Ctx, to: NodeId, blocks: readonly Block[]): void {
@@ -603,23 +603,23 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     const { batchBlocks, batchBytes } = this.config;
     // End the wait first, because a block that breaks a rule ends this method.
     this.sources.answered(from, "none");
-    const news: Block[] = [];
+    const fresh: Block[] = [];
     const isUsable = blocks.every((block) => {
       const outcome = this.receive(ctx, from, block);
-      if (outcome === "new") news.push(block);
+      if (outcome === "new") fresh.push(block);
       return outcome !== "unusable";
     });
     const last = blocks.at(-1)?.height ?? height;
     // Blocks that were known already justify a further request only on a branch that is not final yet.
-    const hasAdvanced = news.length > 0 || last > this.finalized.height;
+    const hasAdvanced = fresh.length > 0 || last > this.finalized.height;
     if (isUsable && hasAdvanced && last < height) this.offer(from, { hash: "", height, from: last + 1 });
-    if (news.length === 0) return;
-    const isFull = news.length >= batchBlocks || 2 * news.reduce((sum, block) => sum + sizeOf(block), 0) > batchBytes;
+    if (fresh.length === 0) return;
+    const isFull = fresh.length >= batchBlocks || 2 * fresh.reduce((sum, block) => sum + sizeOf(block), 0) > batchBytes;
     this.sources.answered(from, isFull ? "batch" : "some");
     const began = this.expectsMore ? this.catchUp?.from : undefined;
     this.expectsMore = last < height;
     if (this.expectsMore || began !== undefined)
-      this.catchUp = { from: began ?? this.head.height, to: news.at(-1)!.height };
+      this.catchUp = { from: began ?? this.head.height, to: fresh.at(-1)!.height };
   }
 
   // Stable storage.

@@ -153,7 +153,7 @@ export type EngineRequest =
    */
   | { readonly type: "vote"; readonly candidate: Address; readonly authorize: boolean };
 
-/** `refused`: the node has no key, is no signer, or may not propose yet. */
+/** `refused`: the node has no key, is not a signer, or may not propose yet. */
 export type EngineResponse = "done" | "refused";
 
 export type EngineVocabulary = VocabularyOf<{

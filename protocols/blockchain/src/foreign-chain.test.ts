@@ -12,7 +12,7 @@ import { ProofOfStake } from "./stake/proof-of-stake.ts";
 const FIRST = { timestamp: 0, payload: new Uint8Array() };
 const COMMON = { crypto: fakeCrypto, signer: fakeSigner("a"), peers: [] };
 
-test("the log of a chain with other validators or another engine is refused as such", () => {
+test("the log of a chain with other validators or another engine is refused with ForeignChain", () => {
   const genesis = authorityGenesis(fakeCrypto, ["a"], FIRST);
   const other = authorityGenesis(fakeCrypto, ["b"], FIRST);
   const first = { ...other, height: 1, parent: hashOf(fakeCrypto, other) };

@@ -8,7 +8,7 @@ import type { Hash } from "./crypto.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
 import type { Vote } from "./seals.ts";
 
-/** Enough of a hash to tell blocks apart. */
+/** Returns the first digits of a hash, which are enough to tell blocks apart. */
 function shortHash(hash: Hash): string {
   return hash.replace(/^0x/, "").slice(0, 6);
 }

@@ -30,20 +30,20 @@ export function stateHashOf(crypto: Crypto, state: ConsensusState): Hash {
 }
 
 /** The parts of the genesis block that the execution layer provides. */
-export interface First {
+export interface GenesisFields {
   /** Unix time in seconds. */
   readonly timestamp: number;
   readonly payload: Uint8Array;
 }
 
+const GENESIS_FIELDS: OptionNames<GenesisFields> = { timestamp: true, payload: true };
+
 /**
  * Creates the genesis block of a chain.
  * @param seal - The engine's initial settings, such as the first validators.
  */
-const FIRST_FIELDS: OptionNames<First> = { timestamp: true, payload: true };
-
-export function genesisBlock(crypto: Crypto, seal: Seal, first: First): Block {
-  checkOptionNames(first, FIRST_FIELDS);
+export function genesisBlock(crypto: Crypto, seal: Seal, first: GenesisFields): Block {
+  checkOptionNames(first, GENESIS_FIELDS);
   const { timestamp, payload } = first;
   return {
     parent: "",

@@ -1,4 +1,6 @@
-/** Sends one node the messages that a faulty validator or a stranger would, and looks at what it keeps and does. */
+/**
+ * Sends one node the messages that a faulty validator or an unknown node would, and looks at what it keeps and does.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -147,7 +149,7 @@ for (const [what, seal] of Object.entries(BAD_SEALS)) {
   });
 }
 
-test("a node that replaces the payload of another's proposal is banned, and does not cost that one its turn", () => {
+test("a node that replaces the payload of another node's proposal is banned, and the proposer keeps its turn", () => {
   const { engine, receive, validated, banned } = victim();
   const block = blockAfter(engine);
   receive("b", proposing({ ...block, payload: Uint8Array.of(1) }), 5);
@@ -172,23 +174,23 @@ test("the block of a later round is executed only when that round begins", () =>
   assert.deepEqual(validated(), [hashOf(fakeCrypto, block)]);
 });
 
-test("a node catches up only to the blocks that it has verified, whatever height a stranger claims", () => {
+test("a node catches up only to the blocks that it has verified, whatever height an unknown node claims", () => {
   const { engine, receive } = victim();
-  receive("stranger", { type: "status", head: { hash: "h", height: 1_000_000 } });
-  receive("stranger", { type: "blocks", blocks: [GENESIS], height: 1_000_000 });
+  receive("unknown", { type: "status", head: { hash: "h", height: 1_000_000 } });
+  receive("unknown", { type: "blocks", blocks: [GENESIS], height: 1_000_000 });
   assert.equal(engine.catchUp, undefined);
-  receive("stranger", { type: "status", head: { hash: "h", height: 1_000_000 } });
-  receive("stranger", { type: "blocks", blocks: [committed(blockAfter(engine))], height: 1_000_000 });
+  receive("unknown", { type: "status", head: { hash: "h", height: 1_000_000 } });
+  receive("unknown", { type: "blocks", blocks: [committed(blockAfter(engine))], height: 1_000_000 });
   assert.deepEqual(engine.catchUp, { from: 0, to: 1 });
 });
 
-test("repeated requests for blocks use up only the asker's allowance, which all strangers share", () => {
+test("requests for blocks are rate-limited for each node, and all unknown nodes share one limit", () => {
   const { engine, ctx, receive, sent } = victim();
   const block = committed(blockAfter(engine));
   receive("a", { type: "block", block });
   engine.onRequest(ctx, 0, { type: "verdict", hash: hashOf(fakeCrypto, block), isValid: true });
   const answers = () => sent.splice(0).filter(({ type }) => type === "blocks").length;
-  for (let i = 0; i < 1_000; i++) receive(`stranger${i}`, { type: "fetch", from: 1 });
+  for (let i = 0; i < 1_000; i++) receive(`unknown${i}`, { type: "fetch", from: 1 });
   assert.equal(answers(), 129);
   receive("a", { type: "fetch", from: 1 }, 1_000);
   assert.equal(answers(), 129);

@@ -5,7 +5,7 @@ export {
   ProofOfAuthority,
 } from "./authority/proof-of-authority.ts";
 export type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
-export { Allowances, STRANGERS } from "./allowances.ts";
+export { RateLimiter, UNKNOWN_NODES } from "./rate-limiter.ts";
 export type { Ballot } from "./ballots.ts";
 export type { Block, BlockId, Header, Proof } from "./block.ts";
 export type { Validator } from "./seals.ts";
@@ -25,9 +25,9 @@ export { ForeignChain } from "./foreign-chain.ts";
 export { chainFormat } from "./format.ts";
 export { ChainGossip } from "./gossip/chain-gossip.ts";
 export { gossipCodec, type GossipVocabulary } from "./gossip/messages.ts";
-export { type First, hashOf, stateHashOf } from "./hashing.ts";
+export { type GenesisFields, hashOf, stateHashOf } from "./hashing.ts";
 export {
-  admissionInvariants,
+  validatorSetInvariants,
   authorityInvariants,
   chainInvariants,
   type ObservedChain,
@@ -43,6 +43,7 @@ export { STAKE_DEFAULTS, type StakeConfig } from "./stake/config.ts";
 export { stakeGenesis } from "./stake/genesis.ts";
 export { ProofOfStake } from "./stake/proof-of-stake.ts";
 export { StakeRules } from "./stake/rules.ts";
+export { totalPower } from "./stake/validators.ts";
 export { signVote } from "./stake/votes.ts";
 export type { StakeState } from "./state.ts";
 export type { Transition } from "./stake/transitions.ts";

@@ -13,7 +13,7 @@ import type { Rules } from "./rules.ts";
 import { hasCorrect, totalPower } from "./stake/validators.ts";
 import { isBounded } from "./stake/votes.ts";
 import type { StakeState } from "./state.ts";
-import type { VoteBook } from "./stake/vote-book.ts";
+import type { HeightVoteSet } from "./stake/height-vote-set.ts";
 
 /** What the invariants see of any engine. */
 export interface ObservedChain {
@@ -26,12 +26,12 @@ export interface ObservedChain {
 export interface ObservedVotes extends Pick<Engine, "catchUp"> {
   readonly tree: BlockTree<unknown>;
   readonly height: number;
-  readonly votes: VoteBook;
+  readonly votes: HeightVoteSet;
   readonly validators: readonly Validator[];
 }
 
 /** The part of a node's state that the invariant about the validator set (stake-R5) reads. */
-interface ObservedAdmission {
+interface ObservedValidatorSet {
   readonly tree: BlockTree<StakeState>;
 }
 
@@ -209,24 +209,24 @@ class HeightsAreVerified implements Invariant<ObservedVotes> {
   check(node: NodeId, { catchUp, tree }: ObservedVotes): string | undefined {
     const verified = tree.root.block.height + tree.size - 1;
     if (catchUp === undefined || catchUp.to <= verified) return undefined;
-    return `${node} believes in the height ${catchUp.to}, but has verified only ${verified} blocks`;
+    return `${node} reports the height ${catchUp.to}, but has verified only ${verified} blocks`;
   }
 }
 
 /**
- * Counts the votes in the final blocks independently of the engine, and checks that a majority supported each admission
- * or removal of an account. It also checks that only admitted accounts have voting power.
+ * Counts the votes in the final blocks independently of the engine, and checks that a majority has voted for each
+ * account that was admitted or removed. It also checks that only admitted accounts have voting power.
  */
-class MajoritiesAdmit implements Invariant<ObservedAdmission> {
+class MajoritiesAdmit implements Invariant<ObservedValidatorSet> {
   readonly name = "stake-R5";
   readonly sentence =
     "an account begins or ceases to be a validator only if more than half of the power has voted for that";
   /** The state after the last block that was checked. */
   private last: StakeState | undefined;
-  /** For each candidate, the validators whose latest vote asks to change its admission. */
+  /** For each candidate, the validators whose latest vote asks to admit or remove it. */
   private readonly supporters: Map<Address, Set<Address>> = new Map();
 
-  check(_node: NodeId, { tree }: ObservedAdmission): string | undefined {
+  check(_node: NodeId, { tree }: ObservedValidatorSet): string | undefined {
     const { block, state } = tree.head;
     const before = (this.last ??= state);
     // Each height is checked once, on the first correct node that reaches it.
@@ -274,7 +274,7 @@ export function authorityInvariants(): readonly Invariant<ObservedChain>[] {
 }
 
 /** Creates the invariants about changes of the validator set. They keep state, so create new ones for each run. */
-export function admissionInvariants(): readonly Invariant<ObservedAdmission>[] {
+export function validatorSetInvariants(): readonly Invariant<ObservedValidatorSet>[] {
   return [new MajoritiesAdmit()];
 }
 

@@ -98,7 +98,7 @@ test("a transition changes how long validators wait for a proposer", () => {
   );
 });
 
-test("no block competes with a slow one of the signer in turn, although the others are faster", () => {
+test("faster out-of-turn signers do not compete with the in-turn signer's slow block", () => {
   const { proposers, height } = run(signer, (node) => (node === "b" ? 1.3 : 1) * SLOW_MS);
   assert.deepEqual(proposers, ["b"]);
   assert.ok(height > 10);

@@ -2,7 +2,7 @@
 
 import type { Ballot } from "./ballots.ts";
 import type { Address } from "./crypto.ts";
-import type { Seat } from "./stake/validators.ts";
+import type { ActiveValidator } from "./stake/validators.ts";
 
 /** What an engine derives from the headers up to a block. Frozen, so that blocks can share it. */
 export type ConsensusState = AuthorityState | StakeState | WorkState;
@@ -24,7 +24,7 @@ export interface StakeState {
   readonly type: "stake";
   readonly height: number;
   /** The validators that decide on the next block, sorted by address. */
-  readonly validators: readonly Seat[];
+  readonly validators: readonly ActiveValidator[];
   /**
    * The accounts that may validate: the founders and the accounts that were voted in, unless they have been removed
    * since. With stakes, some of them may have no power, because they are jailed or have deposited nothing.

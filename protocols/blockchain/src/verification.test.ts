@@ -100,7 +100,7 @@ for (const [name, create] of Object.entries(ENGINES)) {
         { height: header.height + 1 },
         { stateHash: "another" },
         { timestamp: last.header.timestamp },
-        { proposer: "stranger", proof: { round: 0, signatures: [] } },
+        { proposer: "unknown", proof: { round: 0, signatures: [] } },
       ];
       for (const change of name === "proof of work" ? wrong.slice(0, 4) : wrong) {
         const result = verifyNext(known, fakeCrypto, last, { ...header, ...change });

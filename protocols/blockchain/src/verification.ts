@@ -37,10 +37,10 @@ export function stateAfter<S extends ConsensusState>(
   { hash, header: parent, state }: Verified<S>,
   header: Header,
 ): S | string {
-  if (header.parent !== hash) return "a header names its parent";
-  if (header.height !== parent.height + 1) return "heights have no gaps";
-  if (header.timestamp <= parent.timestamp) return "timestamps increase";
-  if (header.stateHash !== stateHashOf(crypto, state)) return "a header has the hash of the state";
+  if (header.parent !== hash) return "a header must name its parent";
+  if (header.height !== parent.height + 1) return "heights must have no gaps";
+  if (header.timestamp <= parent.timestamp) return "timestamps must increase";
+  if (header.stateHash !== stateHashOf(crypto, state)) return "a header must contain the hash of the consensus state";
   return rules.next(state, header);
 }
 
@@ -54,7 +54,7 @@ export function verifyNext<S extends ConsensusState>(
   const state = stateAfter(rules, crypto, last, header);
   if (typeof state === "string") return state;
   const hash = hashOf(crypto, header);
-  if (!rules.isProven(last.state, header, hash)) return "the proof of a header is correct";
+  if (!rules.isProven(last.state, header, hash)) return "the proof of a header must be valid";
   return { hash, header, state };
 }
 
@@ -69,8 +69,8 @@ export function beginAt<S extends ConsensusState>(
   { header, before }: Checkpoint<S>,
 ): Verified<S> | string {
   const hash = hashOf(crypto, header);
-  if (hash !== trusted) return "the header has another hash than the trusted one";
-  if (header.stateHash !== stateHashOf(crypto, before)) return "the state is not that of the header";
+  if (hash !== trusted) return "the header's hash differs from the trusted hash";
+  if (header.stateHash !== stateHashOf(crypto, before)) return "the state does not match the header's stateHash";
   const state = rules.next(before, header);
   return typeof state === "string" ? state : { hash, header, state };
 }

@@ -84,10 +84,10 @@ function check<T>(codec: Codec<T>, values: readonly T[]): void {
   }
 }
 
-test("every message is decoded as it was encoded, and no part of it is accepted", () => {
+test("every message is decoded as it was encoded, and a truncated one is rejected", () => {
   check(messageCodec, MESSAGES);
 });
 
-test("every record is decoded as it was encoded, and no part of it is accepted", () => {
+test("every record is decoded as it was encoded, and a truncated one is rejected", () => {
   check(recordCodec, RECORDS);
 });

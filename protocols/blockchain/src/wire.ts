@@ -27,7 +27,7 @@ import type { Block, BlockId, Proof, Signed } from "./block.ts";
 import { LONGEST_TEXT } from "./crypto.ts";
 import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
-import type { Seat } from "./stake/validators.ts";
+import type { ActiveValidator } from "./stake/validators.ts";
 
 /** Encodes heights and Unix times. The bound keeps their sums exact in a JavaScript number. */
 const NUMBER = uintBelow(2 ** 48);
@@ -117,7 +117,7 @@ export const stateCodec: Codec<ConsensusState> = union<ConsensusState>({
     2,
     {
       height: NUMBER,
-      validators: list(struct<Seat>({ address: text, power: POWER, priority: int, missed: NUMBER })),
+      validators: list(struct<ActiveValidator>({ address: text, power: POWER, priority: int, missed: NUMBER })),
       admitted: list(text),
       ballots: BALLOTS,
       expelled: list(text),

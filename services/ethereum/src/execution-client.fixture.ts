@@ -4,7 +4,7 @@ import { createTx, type TypedTransaction } from "@ethereumjs/tx";
 import { type Address, createAddressFromString, createZeroAddress } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "./chain/executed-block.ts";
-import type { Proposal } from "./chain/executor.ts";
+import type { BlockAttributes } from "./chain/executor.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./development/accounts.ts";
 import type { Genesis } from "./execution/genesis-state.ts";
 import { Rules } from "./execution/rules.ts";
@@ -28,13 +28,13 @@ export function transfer(from: number, nonce: number, to: Address, tip: bigint =
   return createTx(fields, { common: rules }).sign(keys[from]!);
 }
 
-export function proposal(parent: ExecutedBlock, coinbase: Address = createZeroAddress()): Proposal {
+export function attributes(parent: ExecutedBlock, coinbase: Address = createZeroAddress()): BlockAttributes {
   const timestamp = Number(parent.block.header.timestamp) + 1;
   return { timestamp, coinbase, random: new Uint8Array(32) };
 }
 
 export async function extend(client: ExecutionClient, parent: ExecutedBlock, ...txs: TypedTransaction[]) {
-  const block = await client.executor.build(parent, proposal(parent), txs);
+  const block = await client.executor.build(parent, attributes(parent), txs);
   await client.chain.add(block);
   return block;
 }

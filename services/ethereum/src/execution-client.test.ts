@@ -5,17 +5,17 @@ import { RLP } from "@ethereumjs/rlp";
 import { createAddressFromString, hexToBytes } from "@ethereumjs/util";
 import { createVM, runBlock } from "@ethereumjs/vm";
 
-import { encodePayload, type Proposal } from "./chain/executor.ts";
+import { encodePayload, type BlockAttributes } from "./chain/executor.ts";
 import { createGenesis } from "./execution/genesis.ts";
 import { hashOf } from "./execution/transactions.ts";
-import { addresses, extend, genesis, open, proposal, rules, settings, transfer } from "./execution-client.fixture.ts";
+import { addresses, extend, genesis, open, attributes, rules, settings, transfer } from "./execution-client.fixture.ts";
 import { ExecutionClient } from "./execution-client.ts";
 import { TransactionPool } from "./pool/pool.ts";
 import { MemoryStore } from "./storage/memory-store.ts";
 
 /** Executes a block's payload on top of the genesis block. */
-function execute({ chain, executor }: ExecutionClient, payload: Uint8Array, expected?: Proposal) {
-  return executor.execute(payload, chain.genesis, expected ?? proposal(chain.genesis));
+function execute({ chain, executor }: ExecutionClient, payload: Uint8Array, expected?: BlockAttributes) {
+  return executor.execute(payload, chain.genesis, expected ?? attributes(chain.genesis));
 }
 
 test("another node executes a block to the same header", async () => {
@@ -51,7 +51,7 @@ test("a block with another state root, gas or timestamp is invalid", async () =>
   payload[at]! ^= 1;
   const verdict = await execute(validator, payload);
   assert.equal(verdict.type, "invalid");
-  const early = { ...proposal(proposer.chain.genesis), timestamp: genesis.timestamp };
+  const early = { ...attributes(proposer.chain.genesis), timestamp: genesis.timestamp };
   const stale = await proposer.executor.build(proposer.chain.genesis, early, []);
   const refusal = await execute(validator, encodePayload(stale), early);
   assert.match(refusal.type === "invalid" ? refusal.reason : "", /timestamp/);
@@ -76,7 +76,7 @@ test("a failed read of the disk does not make a block invalid", async () => {
   const before = await ExecutionClient.open(store, settings);
   const first = await extend(before, before.chain.genesis, transfer(0, 0, addresses[1]!));
   await before.chain.adopt(first.hash);
-  const second = await before.executor.build(first, proposal(first), [transfer(0, 1, addresses[1]!)]);
+  const second = await before.executor.build(first, attributes(first), [transfer(0, 1, addresses[1]!)]);
   const { chain, executor } = await ExecutionClient.open(store, settings);
   const get = store.get.bind(store);
   // Make reads of the state trie fail. Its nodes' keys begin with "s".
@@ -84,7 +84,7 @@ test("a failed read of the disk does not make a block invalid", async () => {
     if (key.startsWith("s")) throw new Error("input/output error");
     return get(key);
   };
-  const verdict = executor.execute(encodePayload(second), chain.head, proposal(chain.head));
+  const verdict = executor.execute(encodePayload(second), chain.head, attributes(chain.head));
   await assert.rejects(verdict, /cannot be read/);
 });
 
@@ -108,7 +108,7 @@ test("a reorganisation returns transactions to the pool, and the other branch's 
   );
   assert.equal(await chain.find(hashOf(left)), undefined);
   assert.ok(pool.get(hashOf(left)));
-  const next = await client.executor.build(b2, proposal(b2), client.candidates());
+  const next = await client.executor.build(b2, attributes(b2), client.candidates());
   assert.equal(hashOf(next.block.transactions[0]!), hashOf(left));
   const { balance } = await client.stateAfter(chain.head).account(addresses[2]!);
   assert.equal(balance, 10_000n * 10n ** 18n + 1n);
@@ -122,7 +122,7 @@ test("a transaction that no block can contain leaves the pool", async () => {
   // Give the sender code, which invalidates its transaction because contracts may not send any (EIP-3607).
   await client.edit((vm) => vm.stateManager.putCode(addresses[0]!, Uint8Array.of(0)));
   const { head } = chain;
-  const { block } = await client.executor.build(head, proposal(head), client.candidates());
+  const { block } = await client.executor.build(head, attributes(head), client.candidates());
   assert.deepEqual(block.transactions.map(hashOf), [hashOf(good)]);
   assert.deepEqual(client.candidates(), [good]);
   const message = "invalid sender address, address is not EOA";
@@ -188,7 +188,7 @@ test("the pending block has its own state, of which nothing is stored", async ()
   const { chain, pool } = client;
   await pool.add(transfer(0, 0, addresses[1]!));
   for (let timestamp = 2_000_000; timestamp < 2_000_100; timestamp++) {
-    client.proposal = () => ({ ...proposal(chain.genesis), timestamp });
+    client.nextAttributes = () => ({ ...attributes(chain.genesis), timestamp });
     const pending = await client.pending();
     const { nonce } = await client.stateAfter(pending).account(addresses[0]!);
     const called = await client.call(pending, (vm) => vm.stateManager.getAccount(addresses[0]!));

@@ -13,8 +13,8 @@ import { LRUCache } from "lru-cache";
 
 import { Chain } from "./chain/chain.ts";
 import { type ExecutedBlock, parentOf } from "./chain/executed-block.ts";
-import { Executor, nextBaseFee, type Proposal } from "./chain/executor.ts";
-import { Predecessors } from "./chain/predecessors.ts";
+import { Executor, nextBaseFee, type BlockAttributes } from "./chain/executor.ts";
+import { PendingStates } from "./chain/pending-states.ts";
 import { createGenesis } from "./execution/genesis.ts";
 import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
@@ -45,7 +45,7 @@ export interface ChainSettings extends ExecutionParameters {
   readonly onMessage?: MachineOptions["onMessage"];
 }
 
-interface Draft {
+interface PreviewState {
   readonly nodes: TrieNodes;
   readonly calls: CallMachines;
   readonly executor: Executor;
@@ -68,8 +68,8 @@ export class ExecutionClient {
   readonly executor: Executor;
   readonly pool: TransactionPool;
   readonly onMessage: ChainSettings["onMessage"];
-  /** Returns the expected properties of the next block. A development chain replaces this function. */
-  proposal: () => Proposal;
+  /** Returns the expected attributes of the next block. A development chain replaces this function. */
+  nextAttributes: () => BlockAttributes;
   private readonly firstRules: Rules;
   private readonly firstCallRules: Rules;
   private readonly store: Store;
@@ -85,9 +85,9 @@ export class ExecutionClient {
     memoMethod: (_key, _stale, { context: address }) => this.stateAfter(this.chain.head).account(address),
   });
   private pendingBlock: { readonly key: string; readonly block: Promise<ExecutedBlock> } | undefined;
-  private predecessors: Predecessors | undefined;
+  private pendingStates: PendingStates | undefined;
   /** The temporary state of each preview block, such as the `pending` block. It is never written to the store. */
-  private readonly drafts = new WeakMap<ExecutedBlock, Draft>();
+  private readonly previews = new WeakMap<ExecutedBlock, PreviewState>();
 
   private constructor(
     settings: ChainSettings,
@@ -106,7 +106,7 @@ export class ExecutionClient {
     this.store = store;
     this.nodes = nodes;
     this.machine = machine;
-    this.proposal = () => proposalAfter(chain.head);
+    this.nextAttributes = () => attributesAfter(chain.head);
     this.pool = new TransactionPool({
       freeGas: rules.freeGas,
       senders: settings.senders,
@@ -120,7 +120,7 @@ export class ExecutionClient {
       impersonation: settings.impersonation ?? false,
       get: (hash) => chain.get(hash),
       waiting: (hash) => this.pool.get(hash),
-      onUnacceptable: (hash, message) => this.pool.drop(hash, { reason: "invalid", message }),
+      onInvalid: (hash, message) => this.pool.drop(hash, { reason: "invalid", message }),
     });
     this.calls = new CallMachines(this.callsOn(nodes));
     this.history = history;
@@ -130,7 +130,7 @@ export class ExecutionClient {
       const { header } = chain.head.block;
       if (rules.gasLimitAfter(header) < header.gasLimit) this.pool.onGasLimit(this.gasLimit);
       this.headAccounts.clear();
-      this.predecessors = undefined;
+      this.pendingStates = undefined;
       return this.pool.onHead(change);
     });
   }
@@ -182,22 +182,22 @@ export class ExecutionClient {
   /** Returns an executor for old blocks that keeps their states in `nodes`. It works beside the one for new blocks. */
   executorOn(nodes: TrieNodes): Executor {
     const { rules, chain } = this;
-    return this.executor.afresh(new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }));
+    return this.executor.uncachedOn(new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }));
   }
 
   /** The next block's base fee. */
   get baseFee(): bigint {
-    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);
+    return this.nextAttributes().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);
   }
 
   /** The most gas that the next block can use. */
   get gasLimit(): bigint {
-    const limit = this.proposal().gasLimit ?? this.rules.gasLimitAfter(this.chain.head.block.header);
+    const limit = this.nextAttributes().gasLimit ?? this.rules.gasLimitAfter(this.chain.head.block.header);
     return bigIntMin(limit, this.rules.usableGas);
   }
 
   stateAfter(block: ExecutedBlock): StateView {
-    const nodes = this.drafts.get(block)?.nodes ?? this.nodes;
+    const nodes = this.previews.get(block)?.nodes ?? this.nodes;
     return new StateView(nodes, this.rules, block.stateRoot);
   }
 
@@ -207,7 +207,7 @@ export class ExecutionClient {
    */
   call<T>(block: ExecutedBlock, work: (vm: VM) => Promise<T>): Promise<T> {
     const base = this.baseAfter(block);
-    const calls = this.drafts.get(block)?.calls ?? this.calls;
+    const calls = this.previews.get(block)?.calls ?? this.calls;
     return calls.run(base, work);
   }
 
@@ -223,7 +223,7 @@ export class ExecutionClient {
    * @throws ExecutionTimeout if it exceeds the time limit for calls.
    */
   simulate<T>(block: ExecutedBlock, hashes: ReadonlyMap<number, Hex>, work: (vm: VM) => Promise<T>): Promise<T> {
-    const nodes = (this.drafts.get(block)?.nodes ?? this.nodes).temporary();
+    const nodes = (this.previews.get(block)?.nodes ?? this.nodes).temporary();
     const options = this.callsOn(nodes);
     const machine = new Machine({
       ...options,
@@ -242,11 +242,11 @@ export class ExecutionClient {
   /** Returns the `pending` block: what the next block would be if it were proposed now from the pool's transactions. */
   pending(): Promise<ExecutedBlock> {
     const { head } = this.chain;
-    const proposal = this.proposal();
+    const attributes = this.nextAttributes();
     const state = bytesToHex(head.stateRoot);
-    const key = [head.hash, state, this.pool.changes, ...Object.values(proposal)].join(" ");
+    const key = [head.hash, state, this.pool.changes, ...Object.values(attributes)].join(" ");
     if (this.pendingBlock?.key !== key) {
-      const block = this.preview(this.draft(), head, proposal, this.candidates(), PENDING_MS);
+      const block = this.preview(this.previewState(), head, attributes, this.candidates(), PENDING_MS);
       this.pendingBlock = { key, block };
     }
     return this.pendingBlock.block;
@@ -261,15 +261,15 @@ export class ExecutionClient {
     const waiting = this.pool.before(sender, nonce);
     if (waiting.length === 0) return undefined;
     const { head } = this.chain;
-    this.predecessors ??= new Predecessors((transactions, earlier) => {
-      const draft = earlier === undefined ? this.draft() : this.drafts.get(earlier)!;
+    this.pendingStates ??= new PendingStates((transactions, earlier) => {
+      const previewState = earlier === undefined ? this.previewState() : this.previews.get(earlier)!;
       const parent = { ...head, stateRoot: (earlier ?? head).stateRoot };
-      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions);
+      return this.preview(previewState, parent, { ...this.nextAttributes(), gasLimit: ANY_GAS }, transactions);
     });
-    return this.predecessors.after(sender.toString(), waiting);
+    return this.pendingStates.after(sender.toString(), waiting);
   }
 
-  private draft(): Draft {
+  private previewState(): PreviewState {
     const nodes = this.nodes.temporary();
     const options = this.callsOn(nodes);
     const executor = this.executor.on(new Machine(options));
@@ -278,14 +278,14 @@ export class ExecutionClient {
 
   /** Builds a block that is never stored. */
   private async preview(
-    draft: Draft,
+    previewState: PreviewState,
     parent: ExecutedBlock,
-    proposal: Proposal,
+    attributes: BlockAttributes,
     candidates: readonly TypedTransaction[],
     beginMs: number = Infinity,
   ): Promise<ExecutedBlock> {
-    const block = await draft.executor.build(parent, proposal, candidates, { beginMs });
-    this.drafts.set(block, draft);
+    const block = await previewState.executor.build(parent, attributes, candidates, { beginMs });
+    this.previews.set(block, previewState);
     return block;
   }
 
@@ -331,10 +331,10 @@ export class ExecutionClient {
 }
 
 /**
- * Guesses the properties of the next block. Its proposer and random value are unknown, so they are taken from the head
+ * Guesses the attributes of the next block. Its proposer and random value are unknown, so they are taken from the head
  * block. Zeros would make gas estimates too low, because storing a zero is cheaper.
  */
-function proposalAfter({ block: { header } }: ExecutedBlock): Proposal {
+function attributesAfter({ block: { header } }: ExecutedBlock): BlockAttributes {
   const now = Math.floor(Date.now() / 1000);
   const timestamp = Math.max(now, Number(header.timestamp) + 1);
   return { timestamp, coinbase: header.coinbase, random: header.hash() };

@@ -13,7 +13,7 @@ import { ServerError } from "@quorate/service/settings";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 
 /** The keys follow from this text and the nodes' names, so they are no secret. Such a chain must stay on its machine. */
-const KEY_SEED = "quorate";
+const KEY_PASSPHRASE = "quorate";
 
 /**
  * Returns the settings that each node needs, by its name.
@@ -34,7 +34,7 @@ export function localChain(
   // A single missing directory is a lost disk, whose node must get the chain from the others. Without any, the chain begins anew.
   const isNew = known === 0 || [...peers.keys()].every((name) => !fs.existsSync(path.join(directory, name)));
   const nodes = Array.from(peers, ([name, peer]) => {
-    const [key, keyFile] = [derivedKey(KEY_SEED, name), path.join(directory, `${name}.validator`)];
+    const [key, keyFile] = [derivedKey(KEY_PASSPHRASE, name), path.join(directory, `${name}.validator`)];
     if (isNew) {
       markFounder(path.join(directory, name), "all");
       fs.writeFileSync(keyFile, Buffer.from(key).toString("hex"), { mode: 0o600 });

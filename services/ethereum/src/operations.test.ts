@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { ChainInspection } from "./consensus/inspection.ts";
 import { ethereumOperations } from "./operations.ts";
 
-test("while a node opens its chain, another one can be asked", async () => {
+test("a node that is still opening its chain answers 503, so that the caller can try another node", async () => {
   const blocks = ethereumOperations(() => undefined).find(({ path }) => path.endsWith("/blocks"));
   const outcome = await blocks!.run({ count: 1 });
   assert.equal(outcome.type === "refused" && outcome.status, 503);

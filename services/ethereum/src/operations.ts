@@ -50,7 +50,7 @@ export function ethereumOperations(opened: () => ChainInspection | undefined): r
       return done(await chain.prove(body.address));
     }),
     onChain("/ethereum/validators", v.strictObject({}), async (chain) => {
-      return done({ validators: await chain.validators(), ...chain.conduct?.() });
+      return done({ validators: await chain.validators(), ...chain.report?.() });
     }),
     onChain("/ethereum/resume", v.strictObject({}), async (chain) => {
       const outcome = await chain.resume();

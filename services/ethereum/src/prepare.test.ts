@@ -10,7 +10,7 @@ import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { ANY_PORT, rethrow } from "@quorate/testkit/service";
 import { until } from "@quorate/testkit/wait";
 
-import { ConsensusLink } from "./consensus/consensus-link.ts";
+import { ConsensusAdapter } from "./consensus/consensus-adapter.ts";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { Founding } from "./peers/founding.ts";
 import { prepare } from "./prepare.ts";
@@ -79,7 +79,7 @@ test("a node reports a lag of more than 30 s", async (t) => {
   const { service } = await start(t, true);
   await until("it has signed block 1", () => service.stats()["height"] === 1);
   const stalls = [30, 31].map((seconds) => {
-    t.mock.method(ConsensusLink.prototype, "lagS", () => seconds, { times: 1 });
+    t.mock.method(ConsensusAdapter.prototype, "lagS", () => seconds, { times: 1 });
     return service.stall!();
   });
   assert.equal(stalls[0], "");

@@ -20,7 +20,7 @@ import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
-import { chainDirectory, type Founding } from "./sync/backup.ts";
+import { chainDirectory, type GenesisSettings } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
 
@@ -121,7 +121,7 @@ async function prepareNetwork(
     key: await keyOf(settings, "validator"),
     followerKey: await keyOf(settings, "follower"),
     peering: { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, founding },
-    isNewcomer: true,
+    isJoining: true,
     origins,
     tls,
     version: `quorate/${host.version}`,
@@ -145,7 +145,7 @@ function warningsOf(
 }
 
 function networkService(chain: NetworkNode, { listenAt }: ThreadHost, settings: EthereumSettings): ThreadService {
-  const founding = foundingOf(settings);
+  const genesisSettings = genesisSettingsOf(settings);
   const service = {
     listen: async () => {
       const ethereum = await chain.listen(listenAt("ethereum"));
@@ -169,14 +169,14 @@ function networkService(chain: NetworkNode, { listenAt }: ThreadHost, settings: 
     ...service,
     openBackup: async (mayBeStale) => {
       const stall = mayBeStale || chain.fault !== "" ? "" : service.stall();
-      if (stall === "") return chain.openBackup(founding, mayBeStale);
+      if (stall === "") return chain.openBackup(genesisSettings, mayBeStale);
       return `${stall}, so this node may be behind the others: use another node, or --serializable`;
     },
   };
 }
 
 /** Collects the settings that a restored node must be given again. */
-function foundingOf(settings: EthereumSettings): Founding {
+function genesisSettingsOf(settings: EthereumSettings): GenesisSettings {
   const flags = Object.entries(fixedSettings(settings)).flatMap(([flag, value]) => {
     if (flag === "--genesis-file") return settings.genesisFile === "" ? [] : `${flag} FILE`;
     if (value === "" || value === "false") return [];

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { chainKindOf } from "./settings.ts";
 
-test("a node with validators serves no chain for development, unless it is told to", () => {
+test("with --validators, the default chain is proof of authority instead of a development chain", () => {
   assert.equal(chainKindOf({ chain: "", validators: [] }), "dev");
   assert.equal(chainKindOf({ chain: "", validators: ["0x01"] }), "proof-of-authority");
   assert.equal(chainKindOf({ chain: "dev", validators: ["0x01"] }), "dev");

@@ -51,7 +51,7 @@ class KeepsFoundersQuorum extends ProofOfStake {
 
 /** Planted bug: keeps whatever a validator has signed, however large. */
 class KeepsOversizedVotes extends ProofOfStake {
-  protected override isSmall(): boolean {
+  protected override isWithinLimits(): boolean {
     return true;
   }
 }

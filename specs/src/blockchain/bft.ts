@@ -3,7 +3,13 @@
  * each other in and out while some of them misbehave.
  */
 
-import { admissionInvariants, ProofOfStake, type SignerVote, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
+import {
+  validatorSetInvariants,
+  ProofOfStake,
+  type SignerVote,
+  stakeGenesis,
+  stakeInvariants,
+} from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 
@@ -66,7 +72,7 @@ export const bft: Subject<SimVocabulary, SimNode<ProofOfStake>> = chainSubject<P
     { name: "removed", text: "the votes remove a validator" },
   ],
   bugs: bftBugs.map(({ bug }) => bug),
-  invariants: () => [...stakeInvariants(), ...admissionInvariants()],
+  invariants: () => [...stakeInvariants(), ...validatorSetInvariants()],
   make(settings, common, nodes, bug, _release, follower) {
     const { faulty = 0, attack = 0, emptyPeriodS = 1 } = settings;
     const founders = nodes.slice(0, -CANDIDATES).map((address) => ({ address, power: 1 }));

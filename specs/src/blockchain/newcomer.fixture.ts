@@ -224,7 +224,7 @@ class Node implements Process<Vocabulary> {
 
 /** Planted bug: is content with whoever has answered. */
 class BelievesFirstSource extends ChainDownload {
-  protected override isVouchedFor(): boolean {
+  protected override isReliable(): boolean {
     return true;
   }
 }

@@ -33,7 +33,7 @@ class SkipsRecord extends ProofOfStake {
 
 /** Planted bug: votes for every valid proposal, even if it is locked on another block. */
 class IgnoresItsLock extends ProofOfStake {
-  protected override isFree(): boolean {
+  protected override lockAllows(): boolean {
     return true;
   }
 }

@@ -3,7 +3,7 @@
  * have the same head.
  */
 
-import type { EngineVocabulary, First, SignerVote } from "@quorate/blockchain";
+import type { EngineVocabulary, GenesisFields, SignerVote } from "@quorate/blockchain";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
@@ -21,7 +21,7 @@ export const REORGANISED: Mark = { name: "reorganised", text: "the head moves to
 /** Unix time at the start of each run, in seconds: the timestamp of the first block. */
 export const GENESIS_S = 1_700_000_000;
 
-export const FIRST: First = { timestamp: GENESIS_S, payload: EMPTY_PAYLOAD };
+export const FIRST: GenesisFields = { timestamp: GENESIS_S, payload: EMPTY_PAYLOAD };
 
 /** Interval at which the clock of each node is set, as NTP would do. */
 const CLOCK_MS = 2_000;

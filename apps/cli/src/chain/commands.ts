@@ -111,7 +111,7 @@ export async function proof(address: string, flags: ClusterFlags, terminal: Term
 /** @throws CliError as {@link blocks}. */
 export async function validators(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const answer = await ask(flags, "/ethereum/validators", {}, validatorsSchema);
-  return print(flags, terminal, answer, () => validatorTable(answer, terminal) + conductOf(answer));
+  return print(flags, terminal, answer, () => validatorTable(answer, terminal) + reportOf(answer));
 }
 
 /** @throws CliError as {@link blocks}, or with the reason why the change is refused. */
@@ -218,7 +218,7 @@ function validatorTable({ validators: all, turns }: Validators, { paint }: Termi
   return table(columns, rows, paint);
 }
 
-function conductOf({ validators: all, openVotes = [], doubleVotes = [], differing = [] }: Validators): string {
+function reportOf({ validators: all, openVotes = [], doubleVotes = [], differing = [] }: Validators): string {
   const votes = openVotes.map(({ candidate, authorize, voters }) => {
     const others = all.filter(({ address, power }) => power > 0 && !voters.includes(address));
     const rest = others.map(({ address }) => address).join(", ");

@@ -14,7 +14,7 @@ import { CHAIN_DEFAULTS, type ChainConfig, checkedSettings } from "../config.ts"
 import type { EngineRequest, EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
 import { type Address, type Crypto, type Hash, LONGEST_TEXT } from "../crypto.ts";
-import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
+import { type GenesisFields, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { AuthoritySeal, SignerVote } from "../seals.ts";
 import { AuthorityRules, isInTurn, maySign } from "./rules.ts";
 import type { AuthorityState } from "../state.ts";
@@ -200,7 +200,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     return nextVote(this.votes, ballots, address, (vote) => isUseful(signers, vote));
   }
 
-  protected override hasNews(): boolean {
+  protected override needsBlock(): boolean {
     return this.nextVote() !== undefined;
   }
 
@@ -219,7 +219,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
  * @example
  * const genesis = authorityGenesis(fakeCrypto, ["a", "b"], { timestamp: 0, payload: new Uint8Array() });
  */
-export function authorityGenesis(crypto: Crypto, signers: readonly Address[], first: First): Block {
+export function authorityGenesis(crypto: Crypto, signers: readonly Address[], first: GenesisFields): Block {
   const seal = { type: "authority", vote: undefined, signers: signers.toSorted() } as const;
   return genesisBlock(crypto, seal, first);
 }

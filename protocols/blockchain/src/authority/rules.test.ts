@@ -62,7 +62,7 @@ test("the end of an epoch discards all votes", () => {
   assert.equal(after("AB", "A+C B A B+C", 3), "AB");
 });
 
-test("strangers and recent signers may not sign", () => {
+test("neither an unauthorised key nor a recent signer may sign", () => {
   assert.match(after("A", "B"), /authority-R1/);
   assert.match(after("ABC", "A A"), /authority-R2/);
   assert.match(after("ABCD", "A B A"), /authority-R2/);

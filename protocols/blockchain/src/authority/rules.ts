@@ -36,8 +36,8 @@ export class AuthorityRules implements Rules<AuthorityState> {
   next(before: AuthorityState, header: Header): AuthorityState | string {
     const { proposer, height, timestamp, seal } = header;
     const { signers, recent } = before;
-    if (seal.type !== "authority") return "authority-R1: the block is of another engine";
-    if (!signers.includes(proposer)) return `authority-R1: ${proposer} is no signer`;
+    if (seal.type !== "authority") return "authority-R1: the block belongs to another engine";
+    if (!signers.includes(proposer)) return `authority-R1: ${proposer} is not a signer`;
     if (recent.includes(proposer)) return `authority-R2: ${proposer} has signed a recent block`;
     if (timestamp < before.timestamp + this.config.periodMs / 1000) {
       return "authority-R3: the block is too soon after its parent";
@@ -45,7 +45,7 @@ export class AuthorityRules implements Rules<AuthorityState> {
     if ((seal.vote?.candidate.length ?? 0) > LONGEST_TEXT) return "blockchain-B1: the candidate's address is too long";
     const isLast = endsEpoch(height, this.config.epochBlocks);
     if (!isSame(seal.signers, isLast ? signers : []) || (isLast && seal.vote !== undefined)) {
-      return "authority-R4: the last block of an epoch lists all signers and has no vote";
+      return "authority-R4: only the last block of an epoch lists all signers, and it must have no vote";
     }
     const ballots = isLast ? [] : withVote(before, proposer, seal);
     const weight = before.weight + (isInTurn(before, height, proposer) ? 2 : 1);

@@ -98,7 +98,7 @@ test("the sides of a long partition become neighbours again", () => {
   assert.deepEqual(spread("n30", VALID), allBut("n30"));
 });
 
-test("names of any length are not accepted from other nodes", () => {
+test("the decoder rejects a node name of more than 300 bytes", () => {
   const sent = (node: string): GossipMessage => ({ type: "forwardJoin", node, ttl: 3 });
   assert.deepEqual(decode(gossipCodec, encode(gossipCodec, sent("a:1"))), sent("a:1"));
   const bytes = encode(gossipCodec, sent("a".repeat(301)));
@@ -130,7 +130,7 @@ function alone() {
 
 const ANNOUNCED: GossipMessage = { type: "announce", hashes: [fakeCrypto.hash(VALID)] };
 
-test("a node that announces endless transactions does not keep those of others out", () => {
+test("a flood of announcements from one node does not crowd out other nodes' transactions", () => {
   const { deliver } = alone();
   for (let i = 0; i < 17; i++)
     deliver("a", { type: "announce", hashes: Array.from({ length: 4096 }, (_, j) => `${i} ${j}`) });
@@ -143,7 +143,7 @@ test("a transaction that the pool has not taken from one node is still fetched f
   assert.equal(deliver("b", ANNOUNCED).length, 1);
 });
 
-test("a node that requests the same transaction again and again gets it only so often", () => {
+test("repeated requests for the same transaction are rate-limited", () => {
   const { deliver, spread } = alone();
   const large = new Uint8Array(1 << 20);
   spread(large);

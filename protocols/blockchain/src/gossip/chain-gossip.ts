@@ -12,7 +12,7 @@
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 
-import { Allowances, STRANGERS } from "../allowances.ts";
+import { RateLimiter, UNKNOWN_NODES } from "../rate-limiter.ts";
 import type { Crypto, Hash } from "../crypto.ts";
 import { type GossipMessage, type GossipRequest, type GossipVocabulary, MESSAGE_ITEMS } from "./messages.ts";
 import { Neighbours } from "./neighbours.ts";
@@ -32,7 +32,7 @@ interface Known {
 interface Missing {
   readonly askedAt: number;
   /** The nodes that have announced the transaction. The first of them is the one currently asked for it. */
-  readonly holders: readonly NodeId[];
+  readonly announcers: readonly NodeId[];
 }
 
 /** The announcements, requests and transactions collected for one node. They are sent together in `onIdle`. */
@@ -55,7 +55,7 @@ const KNOWN_MS = 10_000;
  */
 const TRANSACTIONS_MAX = 65_536;
 const KNOWN_BYTES = 32 << 20;
-const HOLDERS_MAX = 8;
+const ANNOUNCERS_MAX = 8;
 /** How many new transactions one node may announce in a second. One node thus cannot take all room for missing ones. */
 const ANNOUNCED_PER_SECOND = 8_192;
 /** How many bytes of transactions one node may request in a second. */
@@ -79,8 +79,8 @@ export class ChainGossip implements Process<GossipVocabulary> {
   private knownBytes = 0;
   private readonly missing: Map<Hash, Missing> = new Map();
   private readonly batches: Map<NodeId, Batch> = new Map();
-  private readonly announced: Allowances = new Allowances(ANNOUNCED_PER_SECOND);
-  private readonly wanted: Allowances = new Allowances(WANTED_PER_SECOND);
+  private readonly announced: RateLimiter = new RateLimiter(ANNOUNCED_PER_SECOND);
+  private readonly wanted: RateLimiter = new RateLimiter(WANTED_PER_SECOND);
 
   constructor(crypto: Crypto) {
     this.crypto = crypto;
@@ -148,45 +148,46 @@ export class ChainGossip implements Process<GossipVocabulary> {
 
   private onAnnounce(ctx: Ctx, from: NodeId, hashes: readonly Hash[]): void {
     this.forgetOld(ctx);
-    const account = this.accountOf(from);
+    const key = this.limitKeyOf(from);
     for (const hash of hashes) {
       if (this.known.has(hash)) continue;
       const missing = this.missing.get(hash);
       if (missing === undefined) {
-        if (this.missing.size >= TRANSACTIONS_MAX || this.announced.waitMs(ctx.now, account) > 0) continue;
+        if (this.missing.size >= TRANSACTIONS_MAX || this.announced.waitMs(ctx.now, key) > 0) continue;
         if (this.missing.size === 0) ctx.setTimer("want", WANT_MS);
-        this.announced.spend(ctx.now, account, 1);
+        this.announced.spend(ctx.now, key, 1);
         this.ask(ctx, hash, [from]);
-      } else if (missing.holders.length < HOLDERS_MAX && !missing.holders.includes(from)) {
-        this.missing.set(hash, { ...missing, holders: [...missing.holders, from] });
+      } else if (missing.announcers.length < ANNOUNCERS_MAX && !missing.announcers.includes(from)) {
+        this.missing.set(hash, { ...missing, announcers: [...missing.announcers, from] });
       }
     }
   }
 
-  private ask(ctx: Ctx, hash: Hash, holders: readonly NodeId[]): void {
-    this.missing.set(hash, { askedAt: ctx.now, holders });
-    this.batchFor(holders[0]!).want.push(hash);
+  private ask(ctx: Ctx, hash: Hash, announcers: readonly NodeId[]): void {
+    this.missing.set(hash, { askedAt: ctx.now, announcers });
+    this.batchFor(announcers[0]!).want.push(hash);
   }
 
-  private accountOf(node: NodeId): NodeId {
-    return this.peers.includes(node) || this.neighbours.all.includes(node) ? node : STRANGERS;
+  /** Returns the key under which a node is rate-limited. */
+  private limitKeyOf(node: NodeId): NodeId {
+    return this.peers.includes(node) || this.neighbours.all.includes(node) ? node : UNKNOWN_NODES;
   }
 
   private askOthers(ctx: Ctx): void {
-    for (const [hash, { askedAt, holders }] of this.missing) {
+    for (const [hash, { askedAt, announcers }] of this.missing) {
       if (ctx.now < askedAt + WANT_MS) continue;
-      if (holders.length > 1) this.ask(ctx, hash, holders.slice(1));
+      if (announcers.length > 1) this.ask(ctx, hash, announcers.slice(1));
       else this.missing.delete(hash);
     }
     if (this.missing.size > 0) ctx.setTimer("want", WANT_MS / 2);
   }
 
   private onWant(ctx: Ctx, from: NodeId, hashes: readonly Hash[]): void {
-    const account = this.accountOf(from);
+    const key = this.limitKeyOf(from);
     for (const hash of new Set(hashes)) {
       const transaction = this.known.get(hash)?.transaction;
-      if (transaction === undefined || this.wanted.waitMs(ctx.now, account) > 0) continue;
-      this.wanted.spend(ctx.now, account, transaction.length);
+      if (transaction === undefined || this.wanted.waitMs(ctx.now, key) > 0) continue;
+      this.wanted.spend(ctx.now, key, transaction.length);
       this.batchFor(from).transactions.push(transaction);
     }
   }

@@ -33,7 +33,9 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   /** The name by which other nodes reach this one. Undefined until `setContacts` is called. */
   private self: NodeId | undefined;
   contacts: readonly NodeId[] = [];
-  /** The neighbours that the operator has chosen. HyParView does not know them, so strangers cannot displace them. */
+  /**
+   * The neighbours that the operator has chosen. HyParView does not know them, so unknown nodes cannot displace them.
+   */
   private pinned: readonly NodeId[] = [];
 
   get all(): readonly NodeId[] {
@@ -52,7 +54,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     this.contacts = contacts.filter((contact) => contact !== self);
     this.view.onStart(this.below(ctx));
     ctx.setTimer("renew", RENEW_MS, RENEW_MS);
-    this.recallContact(ctx);
+    this.retryContact(ctx);
   }
 
   onMessage(ctx: Ctx, from: NodeId, message: ViewMessage): void {
@@ -66,7 +68,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     }
     this.view.onTimer(this.below(ctx), timer);
     if (timer !== "keepAlive") return;
-    this.recallContact(ctx);
+    this.retryContact(ctx);
     if (this.view.active.size < NEIGHBOURS_LEAST) this.addNeighbour(ctx);
   }
 
@@ -78,7 +80,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
    * Picks a random seed node. If this node has no neighbours, it joins the network through the seed. Otherwise it adds
    * the seed to its spare candidates (HyParView's passive view), if there is room.
    */
-  private recallContact(ctx: Ctx): void {
+  private retryContact(ctx: Ctx): void {
     const { active, passive } = this.view;
     const contact = anyOf(ctx, this.contacts);
     if (contact === undefined || active.has(contact)) return;

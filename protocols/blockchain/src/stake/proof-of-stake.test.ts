@@ -302,7 +302,7 @@ test("a validator that lacks the others' transition stops, and keeps only blocks
       try {
         super.onMessage(ctx, from, message);
       } catch (error) {
-        assert.match(String(error), /a header has the hash of the state/);
+        assert.match(String(error), /a header must contain the hash of the consensus state/);
       }
     }
   }

@@ -28,21 +28,21 @@ import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Message, Proposal, Record } from "../messages.ts";
 import type { Equivocation, SignerVote, StakeSeal, Vote, VoteKind } from "../seals.ts";
 import { sizeOf } from "../wire.ts";
-import { BALLOTS_EACH, counts, decided } from "./admission.ts";
+import { BALLOTS_PER_VOTER, isPossible, decidedChange } from "./validator-changes.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
 import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
 import type { StakeState } from "../state.ts";
-import { EvidenceBook } from "./evidence-book.ts";
+import { EvidencePool } from "./evidence-pool.ts";
 import { Overtime } from "./overtime.ts";
-import { ProposalBook } from "./proposal-book.ts";
-import { chainAt, entering, periodAt } from "./transitions.ts";
-import { isQuorum, proposerOf, type Seat } from "./validators.ts";
-import { VoteBook } from "./vote-book.ts";
+import { HeightProposals } from "./height-proposals.ts";
+import { chainNameAt, withTransition, timingAt } from "./transitions.ts";
+import { isQuorum, proposerOf, type ActiveValidator } from "./validators.ts";
+import { HeightVoteSet } from "./height-vote-set.ts";
 import { isBounded, isProposal, isSigned, signProposal, signVote } from "./votes.ts";
 
 /** A block, and the round in which it had a quorum of prevotes. */
-interface Backed {
+interface PrevotedBlock {
   readonly hash: Hash;
   readonly round: number;
 }
@@ -52,7 +52,7 @@ type Given = Pick<StakeConfig, "crypto" | "genesis" | "peers"> & Partial<StakeCo
 /** A proposal for a future round is kept only if it is at most this many rounds ahead. */
 const PROPOSALS_AHEAD = 3;
 /** A message may carry at most this many votes per validator. A correct node never holds that many. */
-const VOTES_EACH = 32;
+const VOTES_PER_VALIDATOR = 32;
 
 /**
  * Validators decide on each block by two rounds of votes, weighted by stake (Tendermint).
@@ -64,7 +64,7 @@ const VOTES_EACH = 32;
  */
 export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private readonly genesisHash: Hash;
-  private readonly evidence: EvidenceBook = new EvidenceBook();
+  private readonly evidence: EvidencePool = new EvidencePool();
   private readonly overtime: Overtime = new Overtime();
   /** Proposals and votes that arrived before this node had decided the previous block. */
   private readonly early: EarlyMessages = new EarlyMessages();
@@ -81,19 +81,19 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    * that the block is being added to the chain.
    */
   private step: "waiting" | "propose" | "prevote" | "precommit" | "decided" = "waiting";
-  private locked: Backed | undefined;
-  private valid: Backed | undefined;
-  proposals: ProposalBook = new ProposalBook();
-  votes: VoteBook = new VoteBook();
+  private locked: PrevotedBlock | undefined;
+  private valid: PrevotedBlock | undefined;
+  proposals: HeightProposals = new HeightProposals();
+  votes: HeightVoteSet = new HeightVoteSet();
   /** The kinds of vote whose timeout has already been started in this round. */
-  private timing: Set<VoteKind> = new Set();
+  private startedTimeouts: Set<VoteKind> = new Set();
   /** Whether the timeout for a proposal has expired in this round. */
   private isOverdue = false;
   /**
    * The proof-of-stake header fields of the block that the execution layer is building. Undefined if it is not building
    * one.
    */
-  private draft: StakeSeal | undefined;
+  private pendingSeal: StakeSeal | undefined;
 
   constructor(config: Given) {
     const all = { ...checkedSettings(STAKE_DEFAULTS, config), finalityDepth: 0 };
@@ -104,12 +104,12 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   /** The chain's name at the current height. Signatures cover it, so that a vote is valid on this chain only. */
   private get chain(): string {
-    return chainAt(this.config.transitions, this.genesisHash, this.height);
+    return chainNameAt(this.config.transitions, this.genesisHash, this.height);
   }
 
   /** The consensus state that governs the next block: the head's, with any transition for that block applied. */
   get state(): StakeState {
-    return entering(this.config.transitions, this.tree.head.state);
+    return withTransition(this.config.transitions, this.tree.head.state);
   }
 
   /** The double votes that this node has recently seen, one for each validator. */
@@ -120,15 +120,15 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   // Heights.
 
   private get periodMs(): number {
-    return periodAt(this.config.transitions, this.head.height + 1, "periodMs") ?? this.config.periodMs;
+    return timingAt(this.config.transitions, this.head.height + 1, "periodMs") ?? this.config.periodMs;
   }
 
   private get proposeMs(): number {
-    return periodAt(this.config.transitions, this.head.height + 1, "proposeMs") ?? this.config.proposeMs;
+    return timingAt(this.config.transitions, this.head.height + 1, "proposeMs") ?? this.config.proposeMs;
   }
 
   protected override get emptyPeriodMs(): number | undefined {
-    return periodAt(this.config.transitions, this.head.height + 1, "emptyPeriodMs") ?? this.config.emptyPeriodMs;
+    return timingAt(this.config.transitions, this.head.height + 1, "emptyPeriodMs") ?? this.config.emptyPeriodMs;
   }
 
   protected schedule(ctx: Ctx): void {
@@ -160,12 +160,12 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.step = "waiting";
     this.locked = undefined;
     this.valid = undefined;
-    this.proposals = new ProposalBook();
-    this.votes = new VoteBook();
+    this.proposals = new HeightProposals();
+    this.votes = new HeightVoteSet();
     // Forget the votes that have had their effect. Otherwise this node would vote to undo a later, opposite decision.
     const { state } = this;
     this.ownVotes = this.ownVotes.filter((vote) => {
-      return counts(state, vote) || this.toCast([vote]) !== undefined;
+      return isPossible(state, vote) || this.toCast([vote]) !== undefined;
     });
   }
 
@@ -177,7 +177,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return !isWaiting && head.block.height + 1 === this.height && this.unixMs(ctx) !== undefined;
   }
 
-  private get seats(): readonly Seat[] {
+  private get validatorSet(): readonly ActiveValidator[] {
     return this.state.validators;
   }
 
@@ -185,7 +185,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private get voter(): Address | undefined {
     if (this.isAbstaining) return undefined;
     const address = this.config.signer?.address;
-    return this.seats.some((seat) => seat.address === address) ? address : undefined;
+    return this.validatorSet.some((each) => each.address === address) ? address : undefined;
   }
 
   protected override handle(ctx: Ctx, from: NodeId, message: Message): void {
@@ -199,23 +199,23 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const height = message.type === "votes" ? message.height : message.proposal.height;
     const next = this.tree.head.block.height + 1;
     if (height !== next && height !== next + 1) return;
-    if (!this.isSmall(message)) return this.blame(ctx, from);
+    if (!this.isWithinLimits(message)) return this.blame(ctx, from);
     const isPeer = this.peers.includes(from);
-    const votesMax = VOTES_EACH * this.seats.length;
+    const votesMax = VOTES_PER_VALIDATOR * this.validatorSet.length;
     if (height > next || !this.isReady(ctx)) return isPeer ? this.early.add(from, message, votesMax) : undefined;
     // A peer has begun this height, so the chain is not idle.
     if (isPeer) this.wake(ctx, height);
     // A correct node verifies votes before it relays them, so a forged vote is the sender's fault.
     const isCorrect =
       message.type === "proposal"
-        ? this.consider(ctx, message.proposal)
-        : message.votes.length <= votesMax && message.votes.every((vote) => this.count(ctx, vote));
+        ? this.receiveProposal(ctx, message.proposal)
+        : message.votes.length <= votesMax && message.votes.every((vote) => this.receiveVote(ctx, vote));
     if (!isCorrect) this.blame(ctx, from);
     this.progress(ctx);
   }
 
   /** Whether a message may be verified or kept, because none of its parts is too large (blockchain-B1). */
-  protected isSmall(message: HeightMessage): boolean {
+  protected isWithinLimits(message: HeightMessage): boolean {
     if (message.type === "votes") return message.votes.every(isBounded);
     const { block, signature } = message.proposal;
     return hasEmptyProof(block) && signature.length <= LONGEST_TEXT && sizeOf(block) <= this.config.proposalBytes;
@@ -232,9 +232,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (round > 0) ctx.note({ type: "round", height: this.height, round });
     this.round = round;
     this.step = "propose";
-    this.timing.clear();
+    this.startedTimeouts.clear();
     this.isOverdue = false;
-    this.draft = undefined;
+    this.pendingSeal = undefined;
     this.dropFormerLock();
     // Drop the blocks of earlier rounds, except Tendermint's lockedValue and validValue. No block that can still be
     // decided is lost, because some correct validator is locked on it and so keeps it.
@@ -245,7 +245,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     ctx.setTimer("proposeTimeout", this.proposeMs + round * growthMs);
     ctx.setTimer("resend", resendMs, resendMs);
     this.validateCandidates(ctx);
-    if (proposerOf(this.seats, round) === this.voter) this.makeProposal(ctx);
+    if (proposerOf(this.validatorSet, round) === this.voter) this.makeProposal(ctx);
     this.progress(ctx);
   }
 
@@ -265,12 +265,12 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private progress(ctx: Ctx): void {
     if (!this.isReady(ctx) || this.decide(ctx)) return;
     // Skip ahead to a later round that at least one correct validator has reached (lines 55 and 56).
-    const reached = this.votes.reached(this.seats);
+    const reached = this.votes.reached(this.validatorSet);
     if (reached > this.round) return this.startRound(ctx, reached);
     if (this.step === "waiting") return;
     this.prevote(ctx);
     this.lock(ctx);
-    this.precommitNone(ctx);
+    this.precommitNil(ctx);
     this.startTimeouts(ctx);
     this.decide(ctx);
   }
@@ -284,7 +284,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (this.step !== "propose") return;
     const known = this.proposals.of(this.round);
     if (known === undefined) {
-      if (this.isOverdue && this.draft === undefined) this.cast(ctx, "prevote", "");
+      if (this.isOverdue && this.pendingSeal === undefined) this.cast(ctx, "prevote", "");
       return;
     }
     const { hash } = known;
@@ -292,13 +292,13 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const isValid = this.proposals.isValid(hash);
     const isBacked = validRound < 0 || this.hasQuorum(validRound, "prevote", hash);
     if (isValid === undefined || !(isBacked || this.isOverdue)) return;
-    this.cast(ctx, "prevote", isValid && isBacked && this.isFree(hash, validRound) ? hash : "");
+    this.cast(ctx, "prevote", isValid && isBacked && this.lockAllows(hash, validRound) ? hash : "");
   }
 
   /**
    * Whether Tendermint's locking rule lets this node prevote for a block that had a quorum of prevotes in `validRound`.
    */
-  protected isFree(hash: Hash, validRound: number): boolean {
+  protected lockAllows(hash: Hash, validRound: number): boolean {
     const { locked } = this;
     return locked === undefined || locked.hash === hash || locked.round <= validRound;
   }
@@ -322,7 +322,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /** Precommits nil once a quorum has prevoted nil (lines 44 to 46). */
-  private precommitNone(ctx: Ctx): void {
+  private precommitNil(ctx: Ctx): void {
     if (this.step !== "prevote") return;
     if (!this.hasQuorum(this.round, "prevote", "")) return;
     this.cast(ctx, "precommit", "");
@@ -332,9 +332,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private startTimeouts(ctx: Ctx): void {
     const { voteMs, growthMs } = this.config;
     for (const kind of ["prevote", "precommit"] as const) {
-      if (this.timing.has(kind) || (kind === "prevote" && this.step !== "prevote")) continue;
+      if (this.startedTimeouts.has(kind) || (kind === "prevote" && this.step !== "prevote")) continue;
       if (!this.hasQuorum(this.round, kind)) continue;
-      this.timing.add(kind);
+      this.startedTimeouts.add(kind);
       ctx.setTimer(`${kind}Timeout`, voteMs + this.round * growthMs);
     }
   }
@@ -365,7 +365,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    */
   protected hasQuorum(round: number, kind: VoteKind, hash?: Hash): boolean {
     const voters = new Set(this.votes.for(round, kind, hash).map(({ voter }) => voter));
-    return isQuorum(this.seats, ({ address }) => voters.has(address));
+    return isQuorum(this.validatorSet, ({ address }) => voters.has(address));
   }
 
   /**
@@ -417,12 +417,12 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   private build(ctx: Ctx): void {
     const { height, voter } = this;
-    if (voter === undefined || this.draft !== undefined) return;
+    if (voter === undefined || this.pendingSeal !== undefined) return;
     const { hash: parent, block } = this.tree.head;
     const now = Math.floor(this.unixMs(ctx)! / 1000);
     const timestamp = Math.max(block.timestamp + this.periodMs / 1000, now);
-    this.draft = this.nextSeal();
-    const offenders = offendersOf(this.draft);
+    this.pendingSeal = this.nextSeal();
+    const offenders = offendersOf(this.pendingSeal);
     // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer: voter, offenders });
   }
@@ -438,13 +438,13 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return { type: "stake", updates: head.updates, evidence, absent, vote };
   }
 
-  protected override hasNews(): boolean {
+  protected override needsBlock(): boolean {
     const { state } = this;
     const { updates } = this.tree.head;
     const { hasStakes, evidenceBlocks } = this.config;
     if (this.voter === undefined) return false;
     if (hasStakes && this.evidence.forBlockAfter(state, evidenceBlocks).length > 0) return true;
-    const change = this.toCast(this.ownVotes) ?? decided(state, state.ballots);
+    const change = this.toCast(this.ownVotes) ?? decidedChange(state, state.ballots);
     return change !== undefined || updates.length > 0;
   }
 
@@ -452,31 +452,31 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private toCast(votes: readonly SignerVote[]): SignerVote | undefined {
     const { state } = this;
     const address = this.config.signer?.address ?? "";
-    return nextVote(votes, state.ballots, address, (vote) => counts(state, vote));
+    return nextVote(votes, state.ballots, address, (vote) => isPossible(state, vote));
   }
 
   private onVote(ctx: Ctx, vote: SignerVote): EngineResponse {
     const isBarred = vote.authorize && this.tree.head.state.expelled.includes(vote.candidate);
-    const isValidator = this.seats.some(({ address }) => address === this.config.signer?.address);
+    const isValidator = this.validatorSet.some(({ address }) => address === this.config.signer?.address);
     if (!isValidator || isBarred || vote.candidate.length > LONGEST_TEXT) return "refused";
-    this.ownVotes = withOwnVote(this.ownVotes, vote).slice(-BALLOTS_EACH);
-    if (this.hasNews()) this.wake(ctx, this.head.height + 1);
+    this.ownVotes = withOwnVote(this.ownVotes, vote).slice(-BALLOTS_PER_VOTER);
+    if (this.needsBlock()) this.wake(ctx, this.head.height + 1);
     return "done";
   }
 
   protected onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse {
     if (request.type === "vote") return this.onVote(ctx, request);
-    const { draft: seal, voter: proposer, height } = this;
+    const { pendingSeal: seal, voter: proposer, height } = this;
     if (request.type !== "built" || seal === undefined || proposer === undefined) return "refused";
     const { parent, timestamp, payload } = request;
     if (parent !== this.tree.head.hash || this.step === "decided") return "refused";
-    this.draft = undefined;
+    this.pendingSeal = undefined;
     const { crypto } = this.config;
     const payloadHash = crypto.hash(payload);
     const stateHash = stateHashOf(crypto, this.tree.head.state);
     const header = { parent, height, timestamp, proposer, payloadHash, stateHash, seal };
     const block = { ...header, proof: { round: 0, signatures: [] }, payload };
-    if (proposerOf(this.seats, this.round) === proposer) this.propose(ctx, block, -1);
+    if (proposerOf(this.validatorSet, this.round) === proposer) this.propose(ctx, block, -1);
     this.progress(ctx);
     return "done";
   }
@@ -504,13 +504,13 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    * ignored, so the round ends without a block. Its sender may be correct, and only have another clock or other settings.
    * Returns false if the proposal is forged or malformed.
    */
-  private consider(ctx: Ctx, proposal: Proposal): boolean {
+  private receiveProposal(ctx: Ctx, proposal: Proposal): boolean {
     const { round, block, validRound } = proposal;
     const { head } = this.tree;
     const { crypto } = this.config;
     if (round < this.round || round > this.round + PROPOSALS_AHEAD || this.proposals.isTaken(round)) return true;
     if (block.seal.type !== "stake" || validRound < -1 || validRound >= round) return false;
-    const proposer = proposerOf(this.seats, round);
+    const proposer = proposerOf(this.validatorSet, round);
     if ((validRound < 0 && block.proposer !== proposer) || this.isEarly(ctx, block)) return true;
     if (!isProposal(crypto, this.chain, proposal, proposer)) return false;
     if (!isSameUpdates(block.seal.updates, head.updates) || typeof this.stateAfter(head, block) === "string") {
@@ -525,16 +525,16 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Has the blocks validated that matter in this round. A later round's block must wait. Otherwise a faulty validator
-   * could delay every height with a slow block for a round that never comes (stake-L2).
+   * Asks the execution layer to validate the blocks that matter in this round. A later round's block must wait.
+   * Otherwise a faulty validator could delay every height with a slow block for a round that never comes (stake-L2).
    */
   private validateCandidates(ctx: Ctx): void {
-    const { round, seats, valid, overtime } = this;
-    const [proposer, limitMs] = [proposerOf(seats, round), this.proposeMs];
+    const { round, validatorSet, valid, overtime } = this;
+    const [proposer, limitMs] = [proposerOf(validatorSet, round), this.proposeMs];
     for (const [hash, block] of this.proposals.takeUnasked([this.proposals.of(round)?.hash, valid?.hash])) {
       const isOthers = hash !== valid?.hash && proposer !== this.config.signer?.address;
       // Only the first rounds have a limit, so that a height is decided even if all blocks are slow (stake-L3).
-      const isLimited = isOthers && 3 * (round + 1) <= seats.length && overtime.isExhausted(ctx.now, proposer);
+      const isLimited = isOthers && 3 * (round + 1) <= validatorSet.length && overtime.isExhausted(ctx.now, proposer);
       if (isOthers && !isLimited) overtime.begin(hash, proposer, ctx.now + limitMs);
       // Output eagerly, without waiting for the disk, because this request depends on no log record.
       const offenders = this.offendersOf(block);
@@ -551,8 +551,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   protected override onVerdict(ctx: Ctx, verdict: Verdict): void {
-    this.overtime.end(ctx.now, verdict.hash, this.seats.length);
-    this.proposals.judge(verdict.hash, verdict.isValid);
+    this.overtime.end(ctx.now, verdict.hash, this.validatorSet.length);
+    this.proposals.setValidity(verdict.hash, verdict.isValid);
     super.onVerdict(ctx, verdict);
     this.progress(ctx);
   }
@@ -585,10 +585,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /** Records one vote, and keeps evidence if it contradicts an earlier one. Returns false if no correct node sends it. */
-  private count(ctx: Ctx, vote: Vote): boolean {
+  private receiveVote(ctx: Ctx, vote: Vote): boolean {
     const { round, kind, voter, hash } = vote;
     if (vote.height !== this.height) return false;
-    if (!this.seats.some(({ address }) => address === voter)) return true;
+    if (!this.validatorSet.some(({ address }) => address === voter)) return true;
     if (round > this.round && this.votes.hasManyAfter(this.round, voter)) return true;
     const known = this.votes.of(round, kind, voter);
     if (known.some((each) => each.hash === hash)) return true;
@@ -616,7 +616,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const votes = [...recent, ...quorum];
     const known = this.proposals.of(round);
     // A proposal from before a transition may be for a round that is now another validator's.
-    const isOwn = known?.isOwn === true && proposerOf(this.seats, round) === this.config.signer?.address;
+    const isOwn = known?.isOwn === true && proposerOf(this.validatorSet, round) === this.config.signer?.address;
     if (isOwn) this.broadcast(ctx, { type: "proposal", proposal: known.proposal });
     if (votes.length > 0) this.broadcast(ctx, { type: "votes", height, votes });
   }

@@ -8,7 +8,7 @@ import { fakeCrypto, fakeSigner } from "../fake-crypto.ts";
 import type { StakeSeal, Vote } from "../seals.ts";
 import { StakeRules } from "./rules.ts";
 import type { StakeState } from "../state.ts";
-import { proposerOf, rotate, updated } from "./validators.ts";
+import { proposerOf, rotate, withUpdates } from "./validators.ts";
 import { signVote } from "./votes.ts";
 
 const CHAIN = "chain";
@@ -51,7 +51,7 @@ function follow(...seals: readonly Partial<StakeSeal>[]): string {
 }
 
 test("validators propose in proportion to their power, as in CometBFT's specification", () => {
-  let seats = updated(
+  let validators = withUpdates(
     [],
     [
       { address: "p1", power: 1 },
@@ -60,20 +60,20 @@ test("validators propose in proportion to their power, as in CometBFT's specific
   );
   const order: string[] = [];
   for (let i = 0; i < 8; i++) {
-    const turn = rotate(seats);
+    const turn = rotate(validators);
     order.push(turn.proposer);
-    seats = turn.seats;
+    validators = turn.validators;
   }
   assert.deepEqual(order, ["p2", "p1", "p2", "p2", "p2", "p1", "p2", "p2"]);
   assert.deepEqual(
-    [0, 1, 2, 3].map((round) => proposerOf(seats, round)),
+    [0, 1, 2, 3].map((round) => proposerOf(validators, round)),
     order.slice(0, 4),
   );
 });
 
-test("a newcomer waits before it proposes", () => {
-  const seats = updated(updated([], FOUR), [{ address: "e", power: 1 }]);
-  assert.equal(seats.find(({ address }) => address === "e")!.priority, -5);
+test("a new validator starts with a low proposer priority", () => {
+  const validators = withUpdates(withUpdates([], FOUR), [{ address: "e", power: 1 }]);
+  assert.equal(validators.find(({ address }) => address === "e")!.priority, -5);
 });
 
 /** A block's proposer and seal. */
@@ -190,13 +190,13 @@ test("a validator that has left can be punished for as long as the others", () =
   assert.match(follow(leaves!, returns!, { evidence }, { evidence }), /stake-R4/, "only once");
 });
 
-test("no correct validator can be accused", () => {
+test("invalid evidence against a validator is rejected", () => {
   for (const [first, second] of [
     [voteOf("b", "x"), voteOf("b", "x")],
     [voteOf("b", "x"), voteOf("b", "y", 1)],
     [voteOf("b", "x"), voteOf("c", "y")],
     [voteOf("b", "x"), { ...voteOf("c", "y"), voter: "b" }],
-    [voteOf("stranger", "x"), voteOf("stranger", "y")],
+    [voteOf("unknown", "x"), voteOf("unknown", "y")],
   ] as const) {
     assert.match(follow({}, { evidence: [{ first, second }] }), /stake-R4/);
   }
@@ -221,15 +221,15 @@ test("evidence counts only if it is signed for the restart that applied at its h
     return typeof current.next({ ...START, height: 2 }, headerOf(3, "a", { evidence })) !== "string";
   };
   assert.ok(isAccepted(CHAIN, 1), "a double vote from before the restart");
-  assert.ok(isAccepted(current.chainAt(2), 2), "a double vote after the restart");
+  assert.ok(isAccepted(current.chainNameAt(2), 2), "a double vote after the restart");
   assert.ok(!isAccepted(CHAIN, 2), "votes for undone blocks");
-  assert.ok(!isAccepted(restarted("first").chainAt(2), 2), "votes from an earlier restart at the same height");
+  assert.ok(!isAccepted(restarted("first").chainNameAt(2), 2), "votes from an earlier restart at the same height");
 });
 
-test("a restart changes the chain's name also after the height of a restart that it has undone", () => {
+test("a restart from an earlier backup also changes the chain's name at the heights after a later restart", () => {
   const undone = { height: 5, restart: "first" };
   const nameWith = (...transitions: readonly (typeof undone)[]) =>
-    new StakeRules({ ...CONFIG, transitions }).chainAt(5);
+    new StakeRules({ ...CONFIG, transitions }).chainNameAt(5);
   assert.notEqual(nameWith({ height: 3, restart: "second" }, undone), nameWith(undone));
 });
 

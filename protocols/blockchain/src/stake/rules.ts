@@ -1,8 +1,8 @@
 /**
  * Derives the validator set of a proof-of-stake chain from its headers.
  *
- * The validators decide by their votes who may validate (see `admission.ts`). On a chain without stakes, that is all:
- * a change takes effect in the block after the deciding vote.
+ * The validators decide by their votes who may validate (see `validator-changes.ts`). On a chain without stakes, that
+ * is all: a change takes effect in the block after the deciding vote.
  *
  * On a chain with stakes, the execution layer decides how much power each admitted account has. A change made by one
  * block's payload is recorded in the next block's header, and takes effect in the block after that. So light clients
@@ -15,10 +15,10 @@ import type { Header } from "../block.ts";
 import type { SignerVote, StakeSeal, Validator } from "../seals.ts";
 import { type Address, type Hash, LONGEST_TEXT } from "../crypto.ts";
 import { equalPower, type Rules } from "../rules.ts";
-import { decided, granted, withVote } from "./admission.ts";
+import { decidedChange, grantedPowers, withVote } from "./validator-changes.ts";
 import type { StakeConfig } from "./config.ts";
-import { chainAt, checkTransitions, entering } from "./transitions.ts";
-import { isQuorum, proposerOf, rotate, updated } from "./validators.ts";
+import { chainNameAt, checkTransitions, withTransition } from "./transitions.ts";
+import { isQuorum, proposerOf, rotate, withUpdates } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
 import type { StakeState } from "../state.ts";
 
@@ -44,26 +44,26 @@ export class StakeRules implements Rules<StakeState> {
   }
 
   initial({ seal }: Header): StakeState {
-    const validators = seal.type === "stake" ? updated([], seal.updates) : [];
+    const validators = seal.type === "stake" ? withUpdates([], seal.updates) : [];
     if (validators.length === 0) throw new RangeError("the first block must list the validators");
     const admitted = validators.map(({ address }) => address);
     return stateOf({ height: 0, validators, admitted, ballots: [], expelled: [], departed: [] });
   }
 
   next(last: StakeState, header: Header): StakeState | string {
-    const before = entering(this.config.transitions, last);
+    const before = withTransition(this.config.transitions, last);
     const { seal, height, proposer } = header;
     const { validators, expelled } = before;
-    if (seal.type !== "stake") return "stake-R1: the block is of another engine";
+    if (seal.type !== "stake") return "stake-R1: the block belongs to another engine";
     // A validator that a transition has replaced may have built the block on which the others are already locked.
-    if (![validators, last.validators].some((seats) => seats.some(({ address }) => address === proposer))) {
-      return `stake-R1: ${proposer} is no validator`;
+    if (![validators, last.validators].some((set) => set.some(({ address }) => address === proposer))) {
+      return `stake-R1: ${proposer} is not a validator`;
     }
     const fault = this.faultOf(before, height, seal);
     if (fault !== undefined) return fault;
     const offenders = offendersOf(seal);
-    const { seats } = rotate(validators);
-    const counted = seats.map(({ address, power, priority, missed }) => {
+    const rotated = rotate(validators).validators;
+    const counted = rotated.map(({ address, power, priority, missed }) => {
       // A faulty validator can make a correct one's votes come too late every time, but cannot keep it from proposing.
       const isAbsent = address !== proposer && seal.absent.includes(address);
       return { address, power, priority, missed: isAbsent ? missed + 1 : 0 };
@@ -71,20 +71,20 @@ export class StakeRules implements Rules<StakeState> {
     const jailed = counted.filter(({ missed }) => missed >= this.config.downtimeBlocks);
     const gone = [...expelled, ...offenders];
     const ballots = this.ballotsAfter(before, header, seal.vote);
-    const change = decided(before, ballots);
+    const change = decidedChange(before, ballots);
     const added = change?.authorize === true ? [change.candidate] : [];
     const removed = change?.authorize === false ? [change.candidate] : [];
     const leaving = [...removed, ...offenders];
     const admitted = [...before.admitted, ...added].filter((each) => !leaving.includes(each));
-    const updates = this.config.hasStakes ? granted(counted, admitted, seal.updates) : equalPower(added);
+    const updates = this.config.hasStakes ? grantedPowers(counted, admitted, seal.updates) : equalPower(added);
     const removals = [...jailed.map(({ address }) => address), ...leaving].map(removal);
-    const after = updated(counted, [...updates, ...removals]);
+    const after = withUpdates(counted, [...updates, ...removals]);
     // Keep the old validators if the changes would remove all of them, because the chain could not continue.
     const staying = after.length === 0 ? counted : after;
     const departed = [...before.departed, ...validators.map(({ address }) => ({ address, height }))]
       .filter((each) => each.height > height - this.config.evidenceBlocks)
       .filter(({ address }) => !gone.includes(address))
-      .filter(({ address }) => !staying.some((seat) => seat.address === address));
+      .filter(({ address }) => !staying.some((each) => each.address === address));
     const open = ballots.filter(({ voter, candidate }) => {
       return admitted.includes(voter) && ![...added, ...leaving].includes(candidate);
     });
@@ -120,10 +120,10 @@ export class StakeRules implements Rules<StakeState> {
       return "stake-R7: without stakes, nobody is jailed or slashed";
     }
     if (absent.length !== before.validators.filter(({ address }) => absent.includes(address)).length) {
-      return "stake-R3: only validators are absent, and each is named once";
+      return "stake-R3: only validators may be listed as absent, each of them once";
     }
     if (!isQuorum(before.validators, ({ address }) => !absent.includes(address))) {
-      return "stake-R3: more than two thirds have committed the parent";
+      return "stake-R3: the validators that are not absent must form a quorum";
     }
     const offenders = new Set<Address>();
     for (const each of evidence) {
@@ -133,7 +133,7 @@ export class StakeRules implements Rules<StakeState> {
         !isCurrent ||
         !isPunishable(before, voter) ||
         offenders.has(voter) ||
-        !isEquivocation(crypto, this.chainAt(each.first.height), each)
+        !isEquivocation(crypto, this.chainNameAt(each.first.height), each)
       ) {
         return `stake-R4: the evidence against ${voter} is wrong`;
       }
@@ -143,14 +143,14 @@ export class StakeRules implements Rules<StakeState> {
   }
 
   /** The name of the chain that the signatures for this height cover. */
-  chainAt(height: number): string {
-    return chainAt(this.config.transitions, this.config.chain, height);
+  chainNameAt(height: number): string {
+    return chainNameAt(this.config.transitions, this.config.chain, height);
   }
 
   /** Whether validators with more than two thirds of the power have signed a precommit for the block. */
   isProven(last: StakeState, { height, proof }: Header, hash: Hash): boolean {
     const { crypto, transitions } = this.config;
-    const before = entering(transitions, last);
+    const before = withTransition(transitions, last);
     const { round, signatures } = proof;
     const signers = new Set(signatures.map(({ signer }) => signer));
     const voters = before.validators.filter(({ address }) => signers.has(address));
@@ -158,7 +158,7 @@ export class StakeRules implements Rules<StakeState> {
     // by adding signatures.
     if (signatures.length !== voters.length) return false;
     if (!isQuorum(before.validators, ({ address }) => signers.has(address))) return false;
-    const signed = votedHash(crypto, this.chainAt(height), { kind: "precommit", height, round, hash });
+    const signed = votedHash(crypto, this.chainNameAt(height), { kind: "precommit", height, round, hash });
     return signatures.every(({ signer, signature }) => crypto.verify(signer, signed, signature));
   }
 
@@ -167,7 +167,7 @@ export class StakeRules implements Rules<StakeState> {
   }
 
   validatorsOf(state: StakeState): readonly Validator[] {
-    return entering(this.config.transitions, state).validators.map(({ address, power }) => ({ address, power }));
+    return withTransition(this.config.transitions, state).validators.map(({ address, power }) => ({ address, power }));
   }
 
   /**
@@ -175,7 +175,7 @@ export class StakeRules implements Rules<StakeState> {
    * has signed the deciding round's number, so no single validator can make another look absent.
    */
   missedBy(last: StakeState, { proposer, proof }: Header): readonly Address[] {
-    const { validators } = entering(this.config.transitions, last);
+    const { validators } = withTransition(this.config.transitions, last);
     const rounds = Math.min(proof.round, MISSED_MAX);
     return Array.from({ length: rounds }, (_, round) => proposerOf(validators, round)).filter(
       (each) => each !== proposer,

@@ -9,7 +9,7 @@ import { checkNumbers } from "../config.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { equalPower } from "../rules.ts";
 import type { StakeState } from "../state.ts";
-import { updated } from "./validators.ts";
+import { withUpdates } from "./validators.ts";
 
 export interface Transition {
   /** The first block to which the change applies. */
@@ -55,15 +55,15 @@ export function checkTransitions(transitions: readonly Transition[], hasStakes: 
  * Returns the state that governs the block after `state` (stake-R8). A transition is applied here, and not to the stored
  * state after the block before, because a chain that has stopped has stored that state before anybody wrote the transition.
  */
-export function entering(transitions: readonly Transition[], state: StakeState): StakeState {
+export function withTransition(transitions: readonly Transition[], state: StakeState): StakeState {
   const named = transitions.find(({ height }) => height === state.height + 1)?.validators;
   if (named === undefined) return state;
-  const validators = updated([], equalPower(named));
+  const validators = withUpdates([], equalPower(named));
   return { ...state, validators, admitted: validators.map(({ address }) => address), ballots: [] };
 }
 
 /** Returns the latest value that a transition has given to a period or a timeout, for the block of this height. */
-export function periodAt(
+export function timingAt(
   transitions: readonly Transition[],
   height: number,
   name: "periodMs" | "emptyPeriodMs" | "proposeMs",
@@ -75,7 +75,7 @@ export function periodAt(
  * Returns the name of the chain that the signatures for a height cover (stake-R9).
  * @param genesis - The genesis block's hash, which is that name until the first restart.
  */
-export function chainAt(transitions: readonly Transition[], genesis: Hash, height: number): string {
+export function chainNameAt(transitions: readonly Transition[], genesis: Hash, height: number): string {
   // All restarts count. Otherwise a later entry would bring its old name back after a restore from an earlier backup.
   const restarts = transitions.filter((each) => each.height <= height && each.restart !== undefined);
   return [genesis, ...restarts.flatMap((each) => [each.height, each.restart])].join("/");

@@ -4,7 +4,7 @@ import type { Validator } from "../seals.ts";
 import type { Address } from "../crypto.ts";
 
 /** A validator, with the chain's bookkeeping for proposer rotation and downtime. */
-export interface Seat extends Validator {
+export interface ActiveValidator extends Validator {
   /** The validator with the highest priority proposes next. */
   readonly priority: number;
   /** How many blocks in a row were committed without this validator's vote. */
@@ -15,10 +15,12 @@ export interface Seat extends Validator {
  * A new validator's proposer priority starts this many eighths of the total voting power below zero. Starting low means
  * that nobody gets to propose sooner by leaving and rejoining.
  */
-const NEWCOMER_EIGHTHS = 9;
+const JOINING_PENALTY_EIGHTHS = 9;
+
+type ValidatorSet = readonly ActiveValidator[];
 
 /** Selects some of the validators. */
-type Members = (validator: Validator) => boolean;
+type ValidatorFilter = (validator: Validator) => boolean;
 
 export function totalPower(validators: readonly Validator[]): number {
   return validators.reduce((sum, { power }) => sum + power, 0);
@@ -28,13 +30,13 @@ export function totalPower(validators: readonly Validator[]): number {
  * Whether the selected validators have more than two thirds of the power. Any two such quorums have a correct validator
  * in common.
  */
-export function isQuorum(validators: readonly Validator[], members: Members): boolean {
-  return 3 * totalPower(validators.filter(members)) > 2 * totalPower(validators);
+export function isQuorum(validators: readonly Validator[], isIncluded: ValidatorFilter): boolean {
+  return 3 * totalPower(validators.filter(isIncluded)) > 2 * totalPower(validators);
 }
 
 /** Whether at least one of these validators is correct, if faulty ones have less than a third of the power. */
-export function hasCorrect(validators: readonly Validator[], members: Members): boolean {
-  return 3 * totalPower(validators.filter(members)) >= totalPower(validators);
+export function hasCorrect(validators: readonly Validator[], isIncluded: ValidatorFilter): boolean {
+  return 3 * totalPower(validators.filter(isIncluded)) >= totalPower(validators);
 }
 
 /**
@@ -42,15 +44,13 @@ export function hasCorrect(validators: readonly Validator[], members: Members): 
  * one with the highest priority proposes, and its priority drops by the total power. So each validator proposes in
  * proportion to its power.
  */
-export function rotate(seats: readonly Seat[]): { proposer: Address; seats: readonly Seat[] } {
-  const total = totalPower(seats);
-  const centred = centre(rescale(seats, 2 * total));
-  const raised = centred.map((seat) => withPriority(seat, seat.priority + seat.power));
-  const { address: proposer } = first(raised);
-  const paid = raised.map((seat) => {
-    return seat.address === proposer ? withPriority(seat, seat.priority - total) : seat;
-  });
-  return { proposer, seats: paid };
+export function rotate(validators: ValidatorSet): { proposer: Address; validators: ValidatorSet } {
+  const total = totalPower(validators);
+  const centred = centre(rescale(validators, 2 * total));
+  const raised = centred.map((each) => withPriority(each, each.priority + each.power));
+  const { address: proposer } = highestPriority(raised);
+  const paid = raised.map((each) => (each.address === proposer ? withPriority(each, each.priority - total) : each));
+  return { proposer, validators: paid };
 }
 
 /**
@@ -60,47 +60,47 @@ export function rotate(seats: readonly Seat[]): { proposer: Address; seats: read
 const ROUNDS = 1_000;
 
 /** Returns the proposer of a round. Each further round of a height advances the rotation by one. */
-export function proposerOf(seats: readonly Seat[], round: number): Address {
-  let turn = rotate(seats);
-  for (let i = 0; i < round % ROUNDS; i++) turn = rotate(turn.seats);
+export function proposerOf(validators: ValidatorSet, round: number): Address {
+  let turn = rotate(validators);
+  for (let i = 0; i < round % ROUNDS; i++) turn = rotate(turn.validators);
   return turn.proposer;
 }
 
 /** Returns the validator with the highest priority. On a tie, the lowest address wins. */
-function first(seats: readonly Seat[]): Seat {
-  return seats.reduce((best, seat) => (seat.priority > best.priority ? seat : best));
+function highestPriority(validators: ValidatorSet): ActiveValidator {
+  return validators.reduce((best, each) => (each.priority > best.priority ? each : best));
 }
 
 /** Scales all proposer priorities down if the highest and the lowest are more than `limit` apart. */
-function rescale(seats: readonly Seat[], limit: number): readonly Seat[] {
-  const priorities = seats.map(({ priority }) => priority);
+function rescale(validators: ValidatorSet, limit: number): ValidatorSet {
+  const priorities = validators.map(({ priority }) => priority);
   const ratio = Math.ceil((Math.max(...priorities) - Math.min(...priorities)) / limit);
-  if (ratio <= 1) return seats;
-  return seats.map((seat) => withPriority(seat, Math.trunc(seat.priority / ratio)));
+  if (ratio <= 1) return validators;
+  return validators.map((each) => withPriority(each, Math.trunc(each.priority / ratio)));
 }
 
 /** Shifts all priorities so that their sum stays near 0. */
-function centre(seats: readonly Seat[]): readonly Seat[] {
-  const sum = seats.reduce((total, { priority }) => total + priority, 0);
-  const mean = Math.floor(sum / seats.length);
-  return seats.map((seat) => withPriority(seat, seat.priority - mean));
+function centre(validators: ValidatorSet): ValidatorSet {
+  const sum = validators.reduce((total, { priority }) => total + priority, 0);
+  const mean = Math.floor(sum / validators.length);
+  return validators.map((each) => withPriority(each, each.priority - mean));
 }
 
-function withPriority({ address, power, missed }: Seat, priority: number): Seat {
+function withPriority({ address, power, missed }: ActiveValidator, priority: number): ActiveValidator {
   return { address, power, priority, missed };
 }
 
 /** Applies changes of voting power; a power of 0 removes a validator. The result is sorted by address. */
-export function updated(seats: readonly Seat[], updates: readonly Validator[]): readonly Seat[] {
+export function withUpdates(validators: ValidatorSet, updates: readonly Validator[]): ValidatorSet {
   const changed = new Map(updates.map(({ address, power }) => [address, power]));
-  const kept = seats.map(({ address, power, priority, missed }): Seat => {
+  const kept = validators.map(({ address, power, priority, missed }): ActiveValidator => {
     return { address, power: changed.get(address) ?? power, priority, missed };
   });
-  for (const { address } of seats) changed.delete(address);
+  for (const { address } of validators) changed.delete(address);
   const added = Array.from(changed, ([address, power]) => ({ address, power }));
   const total = totalPower(kept) + totalPower(added);
-  const priority = -Math.trunc((NEWCOMER_EIGHTHS * total) / 8);
-  const newcomers = added.map(({ address, power }) => ({ address, power, priority, missed: 0 }));
-  const all = [...kept, ...newcomers];
+  const priority = -Math.trunc((JOINING_PENALTY_EIGHTHS * total) / 8);
+  const joining = added.map(({ address, power }) => ({ address, power, priority, missed: 0 }));
+  const all = [...kept, ...joining];
   return all.filter(({ power }) => power > 0).toSorted((a, b) => (a.address < b.address ? -1 : 1));
 }

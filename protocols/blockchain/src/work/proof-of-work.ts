@@ -14,7 +14,7 @@ import { CHAIN_DEFAULTS, type ChainConfig, checkedSettings, checkNumbers } from 
 import type { EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
 import type { Crypto, Hash } from "../crypto.ts";
-import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
+import { type GenesisFields, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { WorkSeal } from "../seals.ts";
 import { nextBits, type WorkFunction, WorkRules } from "./rules.ts";
 import type { WorkState } from "../state.ts";
@@ -140,6 +140,6 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
  * @example
  * const genesis = workGenesis(fakeCrypto, 0x2000ffff, { timestamp: 0, payload: new Uint8Array() });
  */
-export function workGenesis(crypto: Crypto, bits: number, first: First): Block {
+export function workGenesis(crypto: Crypto, bits: number, first: GenesisFields): Block {
   return genesisBlock(crypto, { type: "work", bits, nonce: 0 }, first);
 }

@@ -4,11 +4,11 @@ import { hasEmptyProof, type Header } from "../block.ts";
 import type { Validator } from "../seals.ts";
 import type { Hash } from "../crypto.ts";
 import type { Rules } from "../rules.ts";
-import { adjusted, type Difficulty, targetOf, workOf } from "./targets.ts";
+import { retarget, type Difficulty, targetOf, workOf } from "./targets.ts";
 import type { WorkState } from "../state.ts";
 
 /** The header fields that the proof-of-work rules read. */
-export interface Stamped {
+export interface WorkFields {
   readonly timestamp: number;
   readonly bits: number;
 }
@@ -16,7 +16,7 @@ export interface Stamped {
 /** A block's timestamp must exceed the median timestamp of this many preceding blocks (Bitcoin's median time past). */
 const MEDIAN_BLOCKS = 11;
 
-export function firstWorkState({ timestamp, bits }: Stamped): WorkState {
+export function firstWorkState({ timestamp, bits }: WorkFields): WorkState {
   const work = workOf(targetOf(bits)!);
   return { type: "work", work, height: 0, bits, periodFrom: timestamp, recent: [timestamp] };
 }
@@ -25,19 +25,19 @@ export function firstWorkState({ timestamp, bits }: Stamped): WorkState {
 export function nextBits(before: WorkState, difficulty: Difficulty): number {
   const { height, bits, periodFrom, recent } = before;
   const isSamePeriod = (height + 1) % difficulty.periodBlocks !== 0;
-  return isSamePeriod ? bits : adjusted(bits, recent.at(-1)! - periodFrom, difficulty);
+  return isSamePeriod ? bits : retarget(bits, recent.at(-1)! - periodFrom, difficulty);
 }
 
 /** Returns the consensus state after a header, or the rule that the header breaks. */
 export function nextWorkState(
   before: WorkState,
-  { timestamp, bits }: Stamped,
+  { timestamp, bits }: WorkFields,
   difficulty: Difficulty,
 ): WorkState | string {
   const { height, work, periodFrom, recent } = before;
-  if (bits !== nextBits(before, difficulty)) return "work-R2: the target follows from the chain";
+  if (bits !== nextBits(before, difficulty)) return "work-R2: the target must follow from the chain";
   const median = recent.toSorted((a, b) => a - b)[Math.floor(recent.length / 2)]!;
-  if (timestamp <= median) return "work-R3: a block is later than the median of the last 11";
+  if (timestamp <= median) return "work-R3: a block must be later than the median of the last 11";
   return {
     type: "work",
     work: work + workOf(targetOf(bits)!),
@@ -76,7 +76,7 @@ export class WorkRules implements Rules<WorkState> {
   }
 
   next(before: WorkState, { seal, timestamp }: Header): WorkState | string {
-    if (seal.type !== "work") return "work-R1: the block is of another engine";
+    if (seal.type !== "work") return "work-R1: the block belongs to another engine";
     const state = nextWorkState(before, { timestamp, bits: seal.bits }, this.config.difficulty);
     return typeof state === "string" ? state : Object.freeze(state);
   }

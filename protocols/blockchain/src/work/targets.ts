@@ -47,7 +47,7 @@ export const BITCOIN: Difficulty = { blockMs: 600_000, periodBlocks: 2_016, limi
  * @param tookS - Seconds from the period's first block to its last. As in Bitcoin, that spans one interval fewer than
  *   the period has blocks.
  */
-export function adjusted(bits: number, tookS: number, difficulty: Difficulty): number {
+export function retarget(bits: number, tookS: number, difficulty: Difficulty): number {
   const { blockMs, periodBlocks, limitBits } = difficulty;
   const intendedS = (blockMs / 1000) * periodBlocks;
   const countedS = Math.min(Math.max(tookS, Math.floor(intendedS / 4)), intendedS * 4);

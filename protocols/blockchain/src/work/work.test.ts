@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { AROUND_ADJUSTMENT, GENESIS, PERIOD_START } from "./bitcoin-headers.fixture.ts";
 import { verifyBitcoinHeaders } from "./bitcoin-verifier.fixture.ts";
 import type { WorkState } from "../state.ts";
-import { adjusted, BITCOIN, bitsOf, targetOf, workOf } from "./targets.ts";
+import { retarget, BITCOIN, bitsOf, targetOf, workOf } from "./targets.ts";
 
 function sha256d(bytes: Uint8Array): Uint8Array {
   const once = createHash("sha256").update(bytes).digest();
@@ -43,7 +43,7 @@ test("targets are adjusted as in the pow_tests of Bitcoin Core", () => {
     [1279008237, 1279297671, 0x1c05a3f4, 0x1c0168fd],
     [1263163443, 1269211443, 0x1c387f6f, 0x1d00e1fd],
   ] as const) {
-    assert.equal(adjusted(bits, last - first, BITCOIN).toString(16), next.toString(16));
+    assert.equal(retarget(bits, last - first, BITCOIN).toString(16), next.toString(16));
   }
 });
 

@@ -9,7 +9,7 @@ import { ForeignChain } from "@quorate/blockchain";
 import { invariant, OneAtATime } from "@quorate/kernel";
 
 import type { Hex } from "../execution/transactions.ts";
-import type { BlockStore, Mark } from "../storage/block-store.ts";
+import type { BlockStore, Pointer } from "../storage/block-store.ts";
 import type { HeightRange, LogPattern } from "../storage/log-index.ts";
 import type { Change } from "../storage/store.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";
@@ -25,7 +25,7 @@ export interface HeadChange {
 /** Reacts to a change of the head. If it returns a promise, the next change waits for that promise. */
 type HeadListener = (change: HeadChange) => Promise<void> | void;
 
-/** Is told of a block before it is stored, and returns changes that go into the same write. */
+/** A listener that is called before a block is stored. It returns changes that go into the same write. */
 type AddedListener = (block: ExecutedBlock) => readonly Change[];
 
 /** The hashes of the safe and the finalized block, as the consensus protocol has reported them. */
@@ -53,7 +53,7 @@ export class Chain {
   private readonly nodes: TrieNodes;
   private readonly changes = new OneAtATime();
   private readonly listeners = new Set<HeadListener>();
-  private readonly ofAdded = new Set<AddedListener>();
+  private readonly addedListeners = new Set<AddedListener>();
   /** The height of the oldest block whose state can still be read. Older states have been pruned. */
   oldestState = 0;
   /**
@@ -80,7 +80,7 @@ export class Chain {
     const first = await blocks.hashAt(0);
     if (first === undefined) {
       const start = [...blocks.adding(genesis), ...blocks.replacing([], [genesis])];
-      await nodes.write([...start, blocks.marking("head", genesis.hash)]);
+      await nodes.write([...start, blocks.pointing("head", genesis.hash)]);
       return chain;
     }
     if (first !== genesis.hash) throw new ForeignChain();
@@ -102,8 +102,8 @@ export class Chain {
     this.skipped = first <= last ? { first, last } : undefined;
   }
 
-  private async stored(mark: Mark): Promise<ExecutedBlock> {
-    const hash = await this.blocks.marked(mark);
+  private async stored(pointer: Pointer): Promise<ExecutedBlock> {
+    const hash = await this.blocks.pointerTarget(pointer);
     return hash === undefined ? this.genesis : this.known(hash);
   }
 
@@ -115,8 +115,8 @@ export class Chain {
 
   /** Calls `listener` with each block before it is stored. Returns a function that removes it. */
   onAdded(listener: AddedListener): () => void {
-    this.ofAdded.add(listener);
-    return () => this.ofAdded.delete(listener);
+    this.addedListeners.add(listener);
+    return () => this.addedListeners.delete(listener);
   }
 
   /**
@@ -124,7 +124,7 @@ export class Chain {
    */
   async forgetStates(before: number): Promise<void> {
     const block = (await this.at(before))!;
-    await this.nodes.write([this.blocks.marking("oldestState", block.hash)]);
+    await this.nodes.write([this.blocks.pointing("oldestState", block.hash)]);
     this.oldestState = before;
   }
 
@@ -138,9 +138,9 @@ export class Chain {
 
   /** Makes a final block the head of an empty chain. Its state must be stored, and all blocks up to it are skipped. */
   async startAt(block: ExecutedBlock): Promise<void> {
-    const marks = ["head", "safe", "finalized", "lastSkipped"] as const;
-    const marked = marks.map((mark) => this.blocks.marking(mark, block.hash));
-    await this.nodes.write([...this.blocks.adding(block), ...marked]);
+    const pointers = ["head", "safe", "finalized", "lastSkipped"] as const;
+    const changes = pointers.map((pointer) => this.blocks.pointing(pointer, block.hash));
+    await this.nodes.write([...this.blocks.adding(block), ...changes]);
     this.setSkipped(1, numberOf(block));
     [this.head, this.safe, this.finalized] = [block, block, block];
   }
@@ -149,7 +149,7 @@ export class Chain {
   async addSkipped(block: ExecutedBlock, nodes: TrieNodes): Promise<void> {
     const { blocks } = this;
     const indexes = blocks.replacing([], [block]);
-    await nodes.write([...blocks.adding(block), ...indexes, blocks.marking("lastExecuted", block.hash)]);
+    await nodes.write([...blocks.adding(block), ...indexes, blocks.pointing("lastExecuted", block.hash)]);
     this.setSkipped(numberOf(block) + 1, this.skipped!.last);
   }
 
@@ -221,7 +221,7 @@ export class Chain {
 
   /** Stores an executed block and its state. The changes in `others` go into the same write. */
   add(block: ExecutedBlock, others: readonly Change[] = []): Promise<void> {
-    const noted = [...this.ofAdded].flatMap((listener) => listener(block));
+    const noted = [...this.addedListeners].flatMap((listener) => listener(block));
     return this.nodes.write([...this.blocks.adding(block), ...noted, ...others]);
   }
 
@@ -234,9 +234,9 @@ export class Chain {
       const finalized = final === undefined ? this.finalized : await this.known(final.finalized);
       await this.nodes.write([
         ...this.blocks.replacing(change.removed, change.added),
-        this.blocks.marking("head", hash),
-        this.blocks.marking("safe", safe.hash),
-        this.blocks.marking("finalized", finalized.hash),
+        this.blocks.pointing("head", hash),
+        this.blocks.pointing("safe", safe.hash),
+        this.blocks.pointing("finalized", finalized.hash),
         ...others,
       ]);
       if (change.added[0]?.block.isGenesis() === true) this.genesis = change.added[0];

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { type Input, RLP } from "@ethereumjs/rlp";
 import { createLegacyTx } from "@ethereumjs/tx";
 
-import { addresses, extend, keys, open, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
+import { addresses, extend, keys, open, attributes, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { BlockExecution } from "../execution/block-execution.ts";
 import { itemCount } from "../execution/decoding.ts";
 import { hashOf } from "../execution/transactions.ts";
@@ -26,11 +26,11 @@ async function validators() {
   for (const { pool } of [proposer, withPool])
     for (const tx of [transfer(0, 0, addresses[1]!), legacy()]) await pool.add(tx);
   const { head } = proposer.chain;
-  const block = await proposer.executor.build(head, proposal(head), proposer.candidates());
+  const block = await proposer.executor.build(head, attributes(head), proposer.candidates());
   const [header, items] = RLP.decode(encodePayload(block)) as [Uint8Array[], Input[]];
   const verdicts = (payload: Input) => {
     const all = [proposer, withPool, other].map(({ executor }) =>
-      executor.execute(RLP.encode(payload), head, proposal(head)),
+      executor.execute(RLP.encode(payload), head, attributes(head)),
     );
     return Promise.all(
       all.map(async (each) => ((verdict) => (verdict.type === "invalid" ? verdict.reason : verdict.type))(await each)),
@@ -73,13 +73,13 @@ test("a block that exceeds a time limit is late and not invalid, and is valid wi
   const { head } = proposer.chain;
   // The creation code is an endless loop.
   const loop = createLegacyTx({ gasLimit: 1_000_000, gasPrice: 3_000_000_000n, data: "0x5b5f56" }, { common: rules });
-  const payload = encodePayload(await proposer.executor.build(head, proposal(head), [loop.sign(keys[0]!)]));
+  const payload = encodePayload(await proposer.executor.build(head, attributes(head), [loop.sign(keys[0]!)]));
   const verdictWithin = async (ms?: number) =>
-    (await validator.executor.execute(payload, head, proposal(head), ms)).type;
+    (await validator.executor.execute(payload, head, attributes(head), ms)).type;
   assert.deepEqual([await verdictWithin(0), await verdictWithin()], ["late", "valid"]);
 });
 
-test("transactions that fail do not give a build new time", async (t) => {
+test("failed transactions do not extend a build's deadline", async (t) => {
   const { chain, executor } = await open();
   const all = keys.map((_, i) => transfer(i, 0, addresses[1]!));
   let nowMs = 0;
@@ -90,7 +90,7 @@ test("transactions that fail do not give a build new time", async (t) => {
     nowMs += 400;
     return Promise.reject(new Error("cannot be executed"));
   });
-  await executor.build(chain.head, proposal(chain.head), all, { beginMs: 1000 });
+  await executor.build(chain.head, attributes(chain.head), all, { beginMs: 1000 });
   const tried = include.mock.calls.map(({ arguments: [tx] }) => all.findIndex((each) => each === tx));
   assert.deepEqual(tried, [0, 1, 0, 2, 0, 3, 0]);
 });
@@ -115,6 +115,6 @@ test("a transition changes the gas limit from its block on, and the pool drops w
   // A block with the old limit is invalid, even if the node stored it before its operator added the transition.
   const stale = await extend(outdated, await extend(outdated, outdated.chain.head));
   await chain.add(stale);
-  assert.equal((await executor.execute(encodePayload(stale), chain.head, proposal(chain.head))).type, "invalid");
+  assert.equal((await executor.execute(encodePayload(stale), chain.head, attributes(chain.head))).type, "invalid");
   assert.deepEqual([await grow(), await grow(), await grow()], [100_000n, 100_000n, 60_000_000n]);
 });

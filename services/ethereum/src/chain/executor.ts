@@ -28,8 +28,8 @@ import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
 
-/** The properties of a block that its proposer chooses. */
-export interface Proposal {
+/** The attributes of a block that its proposer chooses (`PayloadAttributes` in the Engine API). */
+export interface BlockAttributes {
   /** The block's time in Unix seconds. It must be later than the parent's. */
   readonly timestamp: number;
   /** The address that receives the transactions' tips. */
@@ -66,7 +66,7 @@ export interface ExecutorOptions {
   /** Looks up a transaction in the pool. One that is found there need not be decoded and verified again. */
   readonly waiting: (hash: Hex) => TypedTransaction | undefined;
   /** Called when a transaction turns out to be invalid in any block. */
-  readonly onUnacceptable: (hash: Hex, reason: string) => void;
+  readonly onInvalid: (hash: Hex, reason: string) => void;
 }
 
 type Start = BlockStart & { readonly number: bigint; readonly baseFeePerGas: bigint };
@@ -97,7 +97,7 @@ const HEADER_ITEMS = 100;
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
  * without it.
  */
-class Unacceptable extends Error {
+class FailedTransaction extends Error {
   readonly transaction: Hex;
 
   constructor(transaction: Hex, cause: unknown) {
@@ -107,7 +107,7 @@ class Unacceptable extends Error {
 }
 
 /** Thrown when a transaction exceeds the `transactionMs` of a build. */
-export class TooSlow extends Unacceptable {}
+export class TooSlow extends FailedTransaction {}
 
 export class Executor {
   private readonly options: ExecutorOptions;
@@ -123,11 +123,11 @@ export class Executor {
    * in a preview, it stays in the pool, because it may still succeed in the real block.
    */
   on(machine: Machine): Executor {
-    return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
+    return new Executor({ ...this.options, machine, onInvalid: () => {} });
   }
 
   /** Returns an executor on another `Machine` that executes every block, even if the chain has a block with its hash. */
-  afresh(machine: Machine): Executor {
+  uncachedOn(machine: Machine): Executor {
     return new Executor({ ...this.options, machine, get: () => Promise.resolve(undefined) });
   }
 
@@ -137,18 +137,18 @@ export class Executor {
    */
   async build(
     parent: ExecutedBlock,
-    proposal: Proposal,
+    attributes: BlockAttributes,
     candidates: readonly TypedTransaction[],
     { signal, beginMs = Infinity, transactionMs = Infinity, extraData }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { machine, impersonation } = this.options;
-    const rules = this.options.rules.at(proposal.timestamp);
-    const start = startOf(parent, proposal, rules);
+    const rules = this.options.rules.at(attributes.timestamp);
+    const start = startOf(parent, attributes, rules);
     const deadlineMs = performance.now() + beginMs;
     let accepted = candidates;
     for (;;) {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
-        const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
+        const execution = await BlockExecution.begin(vm, rules, start, attributes.offenders);
         const include = (tx: TypedTransaction) => {
           const run = () => machine.within(transactionMs, () => execution.include(tx));
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
@@ -161,7 +161,7 @@ export class Executor {
         return this.built;
       } catch (error) {
         signal?.throwIfAborted();
-        if (!(error instanceof Unacceptable)) throw error;
+        if (!(error instanceof FailedTransaction)) throw error;
         const { transaction, cause } = error;
         const index = accepted.findIndex((tx) => hashOf(tx) === transaction);
         // Each failure starts the block again. Once the time is up, keep only the transactions that have succeeded.
@@ -174,7 +174,7 @@ export class Executor {
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
         // Strip the parenthesized dump of internal state that the EVM library appends to its error messages.
-        this.options.onUnacceptable(transaction, messageOf(cause).split(" (")[0]!);
+        this.options.onInvalid(transaction, messageOf(cause).split(" (")[0]!);
       }
     }
   }
@@ -187,19 +187,19 @@ export class Executor {
   async execute(
     bytes: Uint8Array,
     parent: ExecutedBlock,
-    proposal: Proposal,
+    attributes: BlockAttributes,
     limitMs: number = Infinity,
   ): Promise<Verdict> {
     const { machine, get, waiting } = this.options;
-    const rules = this.options.rules.at(proposal.timestamp);
-    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? rules.gasLimitAfter(parent.block.header));
+    const rules = this.options.rules.at(attributes.timestamp);
+    const decoded = decodePayload(bytes, rules, attributes.gasLimit ?? rules.gasLimitAfter(parent.block.header));
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
     const { header, items } = decoded;
     const hash = bytesToHex(header.hash());
     if (header.timestamp <= parent.block.header.timestamp) {
       return { type: "invalid", reason: "the timestamp is not later than that of the parent" };
     }
-    const start = { ...startOf(parent, proposal, rules), extraData: header.extraData };
+    const start = { ...startOf(parent, attributes, rules), extraData: header.extraData };
     const expected = createBlockHeader(start, { common: rules });
     if (!isStartOf(expected, header)) {
       return { type: "invalid", reason: "the header does not follow from the parent and proposer" };
@@ -207,11 +207,11 @@ export class Executor {
     const known = this.built?.hash === hash ? this.built : await get(hash);
     // A block with the same header may have been executed before. Reuse that result only if the same validators were
     // slashed. The header does not list them, but slashing changes the state.
-    if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join())
+    if (known !== undefined && known.offenders.join() === (attributes.offenders ?? []).join())
       return verdictOn(bytes, known);
     try {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
-        const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
+        const execution = await BlockExecution.begin(vm, rules, start, attributes.offenders);
         for (const item of items) {
           // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.
           const tx = waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
@@ -291,17 +291,17 @@ export function nextBaseFee({ block: { header } }: ExecutedBlock, rules: Rules):
 }
 
 /** The fields of the next header that follow from the parent and the proposer. */
-export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules): Start {
+export function startOf(parent: ExecutedBlock, attributes: BlockAttributes, rules: Rules): Start {
   const { header } = parent.block;
   return {
     parentHash: header.hash(),
     number: header.number + 1n,
-    timestamp: proposal.timestamp,
-    coinbase: proposal.coinbase,
-    mixHash: proposal.random,
+    timestamp: attributes.timestamp,
+    coinbase: attributes.coinbase,
+    mixHash: attributes.random,
     extraData: new Uint8Array(0),
-    gasLimit: proposal.gasLimit ?? rules.gasLimitAfter(header),
-    baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent, rules),
+    gasLimit: attributes.gasLimit ?? rules.gasLimitAfter(header),
+    baseFeePerGas: attributes.baseFeePerGas ?? nextBaseFee(parent, rules),
     excessBlobGas: header.calcNextExcessBlobGas(rules),
   };
 }
@@ -348,7 +348,7 @@ async function fill(
       await include(tx);
       bytesLeft -= size;
     } catch (error) {
-      throw new Unacceptable(hashOf(tx), error);
+      throw new FailedTransaction(hashOf(tx), error);
     }
   }
   return false;

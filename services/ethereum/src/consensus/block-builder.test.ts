@@ -18,7 +18,7 @@ function start() {
     onBuilt: ({ timestamp }) => events.push(`built ${timestamp}`),
     onError: (error) => events.push(String(error)),
   });
-  /** Calls the builder and then `resume`, as `ConsensusLink` does, and waits for the effects. */
+  /** Calls the builder and then `resume`, as `ConsensusAdapter` does, and waits for the effects. */
   const after = async (call: () => void): Promise<void> => {
     call();
     builder.resume();

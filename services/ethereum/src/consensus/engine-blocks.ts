@@ -19,7 +19,7 @@ export function storing(hash: Hash, block: Block, executed: Hex): Change {
 }
 
 /** Returns the change that makes a block the canonical one at its height. Without a hash, it clears that height. */
-export function placing(height: number, hash: Hash | undefined): Change {
+export function indexing(height: number, hash: Hash | undefined): Change {
   return [`h${height}`, hash === undefined ? undefined : Buffer.from(hash)];
 }
 

@@ -3,7 +3,7 @@
 import {
   authorityGenesis,
   type Block,
-  type First,
+  type GenesisFields,
   hashOf,
   ProofOfAuthority,
   ProofOfStake,
@@ -33,7 +33,7 @@ export interface EngineOptions {
   readonly validators: readonly string[];
   /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
-  readonly first: First;
+  readonly first: GenesisFields;
   /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming | undefined;
   /** Under Byzantine consensus, the later changes of the chain's settings. They must be the same on every node. */
@@ -49,7 +49,7 @@ export interface ValidatorSet {
   readonly height: number;
   /** The validators whose proposals and votes count. */
   readonly validators: readonly { readonly address: string }[];
-  /** Their addresses, and under proof of stake also those of the admitted accounts that have no power now. */
+  /** The validators' addresses, and under proof of stake also those of the admitted accounts that have no power now. */
   readonly admitted: readonly string[];
 }
 
@@ -117,7 +117,7 @@ function transitionOf(transition: ChainTransition): Transition {
   };
 }
 
-function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {
+function genesisOf(kind: EngineKind, validators: readonly string[], first: GenesisFields): Block {
   const each = (power: number) => validators.map((address) => ({ address, power }));
   const blocks = {
     bft: () => stakeGenesis(crypto, each(1), first),

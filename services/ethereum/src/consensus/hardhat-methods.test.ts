@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { addresses, extend, proposal, settings } from "../execution-client.fixture.ts";
+import { addresses, extend, attributes, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
 import { hardhatMethods } from "./hardhat-methods.ts";
@@ -21,7 +21,7 @@ test("the instance id stays while a chain grows, and differs for a new chain wit
     const { client, instanceId } = await start();
     const { chain, executor } = client;
     await assert.rejects(instanceId(), /no block after the genesis/);
-    const first = await executor.build(chain.head, { ...proposal(chain.head), timestamp }, []);
+    const first = await executor.build(chain.head, { ...attributes(chain.head), timestamp }, []);
     await chain.add(first);
     await chain.adopt(first.hash);
     ids.push(await instanceId());

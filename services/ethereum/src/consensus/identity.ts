@@ -51,11 +51,11 @@ export function newKey(): Uint8Array {
 }
 
 /**
- * Derives a default signing key for an initial validator from a seed and the node's name. Each node can
- * thus compute the others' addresses. It also means that anyone with the seed can sign blocks.
+ * Derives a default signing key for an initial validator from a passphrase and the node's name. Each node can
+ * thus compute the others' addresses. It also means that anyone with the passphrase can sign blocks.
  */
-export function derivedKey(seed: string, node: string): Uint8Array {
+export function derivedKey(passphrase: string, node: string): Uint8Array {
   return createHash("sha256")
-    .update(JSON.stringify(["validator", seed, node]))
+    .update(JSON.stringify(["validator", passphrase, node]))
     .digest();
 }

@@ -7,7 +7,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { addresses, keys, open, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { readTransaction } from "../pool/admission.ts";
+import { readTransaction } from "../pool/validation.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
 
@@ -27,7 +27,7 @@ test("a node that sends malformed transactions is ignored, and others are not", 
   assert.deepEqual(relayed, [second.serialize(), first.serialize()]);
 });
 
-test("transactions that wait for their verification have a limit", async () => {
+test("the queue of transactions that wait for verification is bounded", async () => {
   const client = await open();
   const incoming = new IncomingTransactions(() => {});
   const bytes = transfer(0, 0, addresses[1]!).serialize();
@@ -78,7 +78,7 @@ test("a transaction that has a list in place of a string, or the reverse, is mal
   }
 });
 
-test("a message that has been handled frees its room among the waiting ones", async () => {
+test("a message that has been handled frees its space in the verification queue", async () => {
   const client = await open();
   const incoming = new IncomingTransactions(() => {});
   for (let i = 0; i < 32; i++) await incoming.receive(client, `peer${i}`, [new Uint8Array((1 << 20) - 512)]);
@@ -86,14 +86,14 @@ test("a message that has been handled frees its room among the waiting ones", as
   assert.equal(client.pool.size, 1);
 });
 
-test("a peer's transactions are taken although strangers have filled the room for waiting ones", async () => {
+test("a peer's transactions are taken although unknown nodes have filled the verification queue", async () => {
   const client = await open();
   const senders: string[] = [];
   const incoming = new IncomingTransactions((_transaction, from) => senders.push(from));
   const large = new Uint8Array((4 << 20) - 512);
   await Promise.all([
-    ...Array.from({ length: 8 }, (_, i) => incoming.receive(client, `stranger${i}`, [large])),
-    incoming.receive(client, "stranger8", [transfer(0, 0, addresses[1]!).serialize()]),
+    ...Array.from({ length: 8 }, (_, i) => incoming.receive(client, `unknown${i}`, [large])),
+    incoming.receive(client, "unknown8", [transfer(0, 0, addresses[1]!).serialize()]),
     incoming.receive(client, "peer", [transfer(1, 0, addresses[1]!).serialize()], true),
   ]);
   assert.deepEqual(senders, ["peer"]);

@@ -2,12 +2,12 @@
 
 import { setImmediate as otherEvents, setTimeout as pause } from "node:timers/promises";
 
-import { Allowances, PeerFaults } from "@quorate/blockchain";
+import { RateLimiter, PeerFaults } from "@quorate/blockchain";
 import { type NodeId, OneAtATime } from "@quorate/kernel";
 
 import type { ExecutionClient } from "../execution-client.ts";
 import { hashInBlock } from "../execution/transactions.ts";
-import { checkLowestFee, readTransaction } from "../pool/admission.ts";
+import { checkLowestFee, readTransaction } from "../pool/validation.ts";
 import { Rejection } from "../pool/rejection.ts";
 
 /**
@@ -29,10 +29,10 @@ const AT_ONCE = 50;
 
 export class IncomingTransactions {
   private readonly faults = new PeerFaults();
-  private readonly allowances = new Allowances(MS_PER_SECOND);
+  private readonly limiter = new RateLimiter(MS_PER_SECOND);
   private waitingBytes = 0;
   /** The senders that have messages waiting. Each one's are handled in order. */
-  private readonly senders = new Map<NodeId, { bytes: number; readonly turns: OneAtATime }>();
+  private readonly senders = new Map<NodeId, { bytes: number; readonly queue: OneAtATime }>();
   private verified = 0;
   private isClosed = false;
   private readonly onAccepted: (transaction: Uint8Array, from: NodeId) => void;
@@ -49,13 +49,13 @@ export class IncomingTransactions {
     isKnown: boolean = false,
   ): Promise<void> {
     const bytes = transactions.reduce((sum, { length }) => sum + length, MESSAGE_BYTES);
-    const sender = this.senders.get(from) ?? { bytes: 0, turns: new OneAtATime() };
+    const sender = this.senders.get(from) ?? { bytes: 0, queue: new OneAtATime() };
     if ((!isKnown && this.waitingBytes + bytes > WAITING_BYTES) || sender.bytes + bytes > SENDER_BYTES) return;
     this.senders.set(from, sender);
     sender.bytes += bytes;
     this.waitingBytes += bytes;
     try {
-      await sender.turns.run(() => this.addAll(client, from, transactions));
+      await sender.queue.run(() => this.addAll(client, from, transactions));
     } finally {
       this.waitingBytes -= bytes;
       if ((sender.bytes -= bytes) === 0) this.senders.delete(from);
@@ -69,7 +69,7 @@ export class IncomingTransactions {
 
   private async addAll(client: ExecutionClient, from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
     for (const each of transactions) {
-      const waitMs = this.isClosed ? 0 : this.allowances.waitMs(performance.now(), from);
+      const waitMs = this.isClosed ? 0 : this.limiter.waitMs(performance.now(), from);
       if (waitMs > 0) await pause(waitMs);
       else if (++this.verified % AT_ONCE === 0) await otherEvents();
       if (this.isClosed || this.faults.isBanned(performance.now(), from)) return;
@@ -79,7 +79,7 @@ export class IncomingTransactions {
 
   private async add(client: ExecutionClient, from: NodeId, bytes: Uint8Array): Promise<void> {
     const startMs = performance.now();
-    const charge = (): void => this.allowances.spend(performance.now(), from, performance.now() - startMs);
+    const charge = (): void => this.limiter.spend(performance.now(), from, performance.now() - startMs);
     // Correct nodes resend the transactions that wait, so a duplicate is not decoded again.
     if (client.pool.get(hashInBlock(bytes)) !== undefined) return charge();
     let isWellFormed = false;

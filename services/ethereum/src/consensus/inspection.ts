@@ -8,7 +8,7 @@ import type { ExecutionClient } from "../execution-client.ts";
 import type { StakeChange } from "../staking/contract.ts";
 import type { ValidatorSummary } from "../staking/validator-summary.ts";
 import type { AccountProof } from "./account-proof.ts";
-import type { Conduct } from "./oversight.ts";
+import type { ValidatorReport } from "./validator-monitor.ts";
 
 interface BlockSummary {
   readonly height: number;
@@ -39,7 +39,7 @@ export interface ChainInspection {
   readonly prove: (address: string) => Promise<AccountProof>;
   readonly validators: () => Promise<readonly ValidatorSummary[]>;
   /** Under Byzantine consensus, returns what the validators have done. */
-  readonly conduct?: () => Conduct | undefined;
+  readonly report?: () => ValidatorReport | undefined;
   /** Makes this node vote to add or remove a validator. Returns false if the node cannot vote. */
   readonly vote: (address: string, authorize: boolean) => Promise<boolean>;
   /** Ends the wait of a validator with a new disk, so that it signs at once. Returns false if it was not waiting, or the reason why it must go on waiting. */
@@ -54,7 +54,7 @@ export interface ChainInspection {
 
 export function inspectionOf(
   client: ExecutionClient,
-  consensus: Pick<ChainInspection, "conduct" | "resume" | "validators" | "vote" | "stake">,
+  consensus: Pick<ChainInspection, "report" | "resume" | "validators" | "vote" | "stake">,
 ): ChainInspection {
   const { chain } = client;
   const summary = (executed: ExecutedBlock): BlockSummary => {

@@ -36,10 +36,10 @@ import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { checkVersion } from "../storage/format.ts";
 import { LevelStore } from "../storage/level-store.ts";
-import { backupPieces, type Founding, restartFault } from "../sync/backup.ts";
+import { backupPieces, type GenesisSettings, restartFault } from "../sync/backup.ts";
 import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
-import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
+import { checkGenesis, ConsensusAdapter, type OpenExecution } from "./consensus-adapter.ts";
 import { checkpointing } from "./engine-blocks.ts";
 import { type CreatedEngine, createEngine, type EngineOptions, type ValidatorSet } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
@@ -48,7 +48,7 @@ import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
 import { Miner } from "./miner.ts";
 import { Overlay, type Peering } from "./overlay.ts";
-import { Oversight } from "./oversight.ts";
+import { ValidatorMonitor } from "./validator-monitor.ts";
 import { OwnTransactions } from "./own-transactions.ts";
 import { overdueS, type Pace, paceAt } from "./pace.ts";
 import { qbftMethods } from "./qbft-methods.ts";
@@ -75,9 +75,9 @@ export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> 
   readonly peering: Peering;
   /**
    * Whether the chain may have run before this node had its disk. Such a node starts from a downloaded state, and waits before
-   * it signs, unless the founders agree that the chain is new. Only tests know better.
+   * it signs, unless the founders agree that the chain is new. Only tests set it to false.
    */
-  readonly isNewcomer: boolean;
+  readonly isJoining: boolean;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
@@ -91,7 +91,7 @@ export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> 
  */
 export function networkChain(plan: Pick<ChainPlan, "rules" | "genesis">): ChainSettings {
   const funded = fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys());
-  const usual = { accounts: new Map([...funded, CREATEX_DEPLOYER]), timestamp: BEGIN };
+  const usual = { accounts: new Map([...funded, CREATEX_DEPLOYER]), timestamp: GENESIS_TIMESTAMP };
   return { ...plan.rules, usableGas: NETWORK_GAS, genesis: genesisOf(plan, usual) };
 }
 
@@ -105,12 +105,12 @@ const CATCH_UP_MS = 10_000;
 const LAG_PROPOSALS = 10;
 const POLL_MS = 50;
 /** The default genesis timestamp: 1 January 2026. */
-const BEGIN = 1_767_225_600;
+const GENESIS_TIMESTAMP = 1_767_225_600;
 /**
  * Interval at which the consensus engine is given the current time and list of peers. Pending transactions are resent
  * at the same interval.
  */
-const ENVIRONMENT_MS = 5000;
+const TICK_MS = 5000;
 
 type OpenStore = OpenExecution & { readonly store: LevelStore };
 
@@ -126,8 +126,8 @@ export class NetworkNode {
   private readonly stakeState: () => StakeState | undefined;
   private readonly genesisBlock: Block;
   private readonly schedule: Schedule;
-  /** It exists only under Byzantine consensus, once the chain is open. */
-  private oversight: Oversight | undefined;
+  /** Watches the other validators. It exists only under Byzantine consensus, once the chain is open. */
+  private monitor: ValidatorMonitor | undefined;
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
@@ -137,7 +137,7 @@ export class NetworkNode {
   private isClosed = false;
   private blocksRejected = 0;
   private readonly miner: Miner;
-  private readonly link: ConsensusLink;
+  private readonly adapter: ConsensusAdapter;
   private readonly sync: NodeSync;
   private endpoint: Endpoint | undefined;
   private open: OpenStore | undefined;
@@ -148,7 +148,7 @@ export class NetworkNode {
   /** Manages this validator's stake. It exists only under proof of stake, and only if the node has a key. */
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions((...accepted) => this.overlay.spread(...accepted));
-  private repeating: NodeJS.Timeout | undefined;
+  private ticker: NodeJS.Timeout | undefined;
 
   constructor(options: NetworkOptions) {
     const { node, ids, kind, validators, key, downtimeBlocks, transitions = [] } = options;
@@ -173,8 +173,8 @@ export class NetworkNode {
     this.stakeState = stakeState;
     this.genesisBlock = genesis;
     this.schedule = new Schedule({ transitions, osakaTime: chain.osakaTime });
-    this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
-    this.link = new ConsensusLink({
+    this.miner = new Miner((header, nonce) => this.adapter.onMined(header, nonce));
+    this.adapter = new ConsensusAdapter({
       execution: this.execution,
       genesis: genesisHash,
       limitMs: () => this.pace.proposeMs,
@@ -199,12 +199,12 @@ export class NetworkNode {
       onOutput: (output) => {
         if (output.type === "head") this.sync.onHead(output.head);
         if (output.type === "head") this.overlay.updatePeers();
-        this.link.onOutput(output);
+        this.adapter.onOutput(output);
       },
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
-        if (note.type === "equivocated" && !this.isClosed) this.oversight?.onDoubleVote();
+        if (note.type === "equivocated" && !this.isClosed) this.monitor?.onDoubleVote();
       },
       onError,
       stopped: "refused",
@@ -233,7 +233,7 @@ export class NetworkNode {
       state,
       // Under proof of authority, each validator signs by itself, but only one of so many blocks in a row.
       earlyBlocks: options.kind === "proof-of-authority" ? Math.floor(options.validators.length / 2) : 0,
-      claim: this.schedule.digest,
+      digest: this.schedule.digest,
       onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
       engine: this.consensus,
@@ -249,7 +249,7 @@ export class NetworkNode {
   }
 
   private createSync(genesis: Block): NodeSync {
-    const { node, kind, stateHistory, isNewcomer, onFatal } = this.options;
+    const { node, kind, stateHistory, isJoining, onFatal } = this.options;
     return new NodeSync({
       node,
       engine: this.engine,
@@ -257,18 +257,18 @@ export class NetworkNode {
       finalityDepth: isByzantine(kind) ? 0 : CHAIN_DEFAULTS.finalityDepth,
       trusted: this.options.trusted,
       ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
-      link: this.link,
+      adapter: this.adapter,
       address: this.address,
       // Under proof of work, a new node never starts from a downloaded state. No signatures prove a header final there,
       // because anybody can mine another chain.
-      isNewcomer: () => isNewcomer && kind !== "proof-of-work" && !this.overlay.founding.isAgreed,
+      isJoining: () => isJoining && kind !== "proof-of-work" && !this.overlay.founding.isAgreed,
       depth: CHAIN_DEFAULTS.finalityDepth,
       prunes: stateHistory > 0,
       sources: () => this.overlay.sources,
       originOf: (other) => this.overlay.originOf(other),
       send: (to, message) => this.overlay.send(to, { type: "download", message }),
       onReady: () => this.sendTime(),
-      onChange: () => this.showFault(),
+      onChange: () => this.updateFault(),
       onFatal,
     });
   }
@@ -284,7 +284,7 @@ export class NetworkNode {
     const settings = { ...chain, senders, transitions, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis, this.schedule);
     const { client } = this.open;
-    this.oversight = await this.oversee(this.open);
+    this.monitor = await this.openMonitor(this.open);
     const storedHeight = numberOf(client.chain.head);
     await this.sync.start(this.open);
     this.onOpen(this.open);
@@ -301,7 +301,7 @@ export class NetworkNode {
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
       node,
-      methods: { ...hardhatMethods(node), ...(kind === "bft" && qbftMethods(this.open, this.oversight!)) },
+      methods: { ...hardhatMethods(node), ...(kind === "bft" && qbftMethods(this.open, this.monitor!)) },
       origins,
       tls,
       warnings: host.warnings,
@@ -309,8 +309,8 @@ export class NetworkNode {
       onBug: (method, error) => host.logger.error({ err: error, method }, "a call has failed"),
     });
     this.observePeers();
-    this.inform();
-    this.repeating = setInterval(() => this.inform(), ENVIRONMENT_MS);
+    this.tick();
+    this.ticker = setInterval(() => this.tick(), TICK_MS);
     await this.replayed(client, storedHeight);
     if (!this.isClosed) this.peerAddress = await this.overlay.listen();
     await this.caughtUp(client);
@@ -319,11 +319,12 @@ export class NetworkNode {
     return bound;
   }
 
-  private async oversee(open: OpenStore): Promise<Oversight | undefined> {
+  private async openMonitor(open: OpenStore): Promise<ValidatorMonitor | undefined> {
     const { engine, schedule, genesisBlock: genesis } = this;
     if (!(engine instanceof ProofOfStake)) return undefined;
     const { node, onFatal } = this.options;
-    return Oversight.open({ ...open, node, engine, genesis, schedule, claims: () => this.overlay.claims, onFatal });
+    const digests = () => this.overlay.digests;
+    return ValidatorMonitor.open({ ...open, node, engine, genesis, schedule, digests, onFatal });
   }
 
   /** The pace for the next block. */
@@ -344,31 +345,34 @@ export class NetworkNode {
     });
   }
 
-  /** Why this node answers no clients, or "" if it has a state that it can vouch for. */
+  /** Why this node answers no clients, or "" if it has a verified state. */
   get fault(): string {
     return this.sync.fault;
   }
 
-  /** Says that this node is far behind the chain, or is "". It goes on answering clients, from its old state. */
+  /**
+   * A warning if this node is far behind the chain, and otherwise "". The node goes on answering clients, from its old
+   * state.
+   */
   get lag(): string {
-    const seconds = this.link.lagS(this.options.node.clock.wallMs());
+    const seconds = this.adapter.lagS(this.options.node.clock.wallMs());
     if (1000 * seconds <= LAG_PROPOSALS * this.pace.proposeMs) return "";
     return `this node is ${seconds} s behind the Ethereum chain, and is catching up: a restart would not help`;
   }
 
-  private showFault(): void {
+  private updateFault(): void {
     this.endpoint?.setFault(this.fault || (this.consensus.isDiskStalled ? DISK_HANGS : ""));
   }
 
   /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */
-  async openBackup(founding: Founding, mayBeStale: boolean): Promise<OwnBackup | string> {
+  async openBackup(founding: GenesisSettings, mayBeStale: boolean): Promise<OwnBackup | string> {
     const { open, engine, fault } = this;
     if (fault !== "") return fault;
     if (open === undefined || !this.isServing) return "this node is still opening the chain: use another node";
     if (!mayBeStale && engine.head.height < (engine.catchUp?.to ?? 0)) {
       return "this node is catching up with the chain: use another node, or --serializable";
     }
-    return this.link.atHead((hash) => {
+    return this.adapter.atHead((hash) => {
       const head = hash === undefined ? undefined : engine.tree.get(hash);
       if (head === undefined) return "this node is switching to another branch: try again";
       const pieces = backupPieces(founding, open.store.entries(), checkpointing(head));
@@ -376,7 +380,7 @@ export class NetworkNode {
     });
   }
 
-  /** Whether this node is no validator, and so cannot ask for a block. */
+  /** Whether this node is not a validator, and so cannot ask for a block. */
   private get isFollower(): boolean {
     return !this.engine.validators.some(({ address }) => address === this.address);
   }
@@ -424,7 +428,7 @@ export class NetworkNode {
         return isAbstaining;
       },
       validators: () => this.validators(),
-      conduct: () => this.oversight?.conduct,
+      report: () => this.monitor?.report,
       stake: async (change, wei) => this.stake?.change(change, wei),
     });
   }
@@ -460,7 +464,7 @@ export class NetworkNode {
       ...this.powers(),
       neighbours: this.overlay.neighbours.length,
       ...this.links(),
-      ...(this.oversight?.differing.length && { differingPeers: this.oversight.differing.length }),
+      ...(this.monitor?.differing.length && { differingPeers: this.monitor.differing.length }),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
@@ -475,19 +479,19 @@ export class NetworkNode {
 
   async close(graceMs: number = 0): Promise<void> {
     this.isClosed = true;
-    clearInterval(this.repeating);
+    clearInterval(this.ticker);
     this.demand?.close();
     this.incoming.close();
     this.metrics.close();
     await this.overlay.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
-    // If the database was never opened, skip closing `link`. That would hang, because its queued work waits for the
+    // If the database was never opened, skip closing `adapter`. That would hang, because its queued work waits for the
     // database.
     if (this.open === undefined) return;
     await this.sync.close();
-    await this.link.close();
-    await this.oversight?.close();
+    await this.adapter.close();
+    await this.monitor?.close();
     await this.open.client.close();
   }
 
@@ -500,7 +504,7 @@ export class NetworkNode {
     let deadline = performance.now() + CATCH_UP_MS;
     while (performance.now() < deadline) {
       const { head } = chain;
-      if (this.link.isFollowing && numberOf(head) >= height) return;
+      if (this.adapter.isFollowing && numberOf(head) >= height) return;
       await pause(POLL_MS);
       if (chain.head !== head) deadline = performance.now() + CATCH_UP_MS;
     }
@@ -515,14 +519,17 @@ export class NetworkNode {
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
     while (performance.now() < deadline) {
-      if (this.sync.isReady && this.isRecent(chain.head) && !this.isUnilateral(chain.head)) return;
+      if (this.sync.isReady && this.isRecent(chain.head) && !this.isSelfMade(chain.head)) return;
       if (!this.isFollower) this.demand?.want();
       await pause(POLL_MS);
     }
   }
 
-  /** Whether this node has made a block without the other validators, so that it says nothing about how far they are. */
-  private isUnilateral({ block }: ExecutedBlock): boolean {
+  /**
+   * Whether this node has made a block without the other validators, so that the block does not show whether it has
+   * caught up with them.
+   */
+  private isSelfMade({ block }: ExecutedBlock): boolean {
     const isOwn = block.header.coinbase.toString() === this.address;
     return isOwn && !isByzantine(this.options.kind) && this.overlay.peers.size > 0;
   }
@@ -535,9 +542,9 @@ export class NetworkNode {
    * Gives the engine and the gossip process what they cannot observe themselves: the time and the peers. It also
    * resends pending transactions, and tries to get a jailed validator released.
    */
-  private inform(): void {
+  private tick(): void {
     this.sendTime();
-    this.showFault();
+    this.updateFault();
     this.overlay.updatePeers();
     this.overlay.compareSchedules();
     this.own?.sendAgain();
@@ -545,7 +552,7 @@ export class NetworkNode {
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
     this.demand?.onPeers(this.overlay.peers);
     this.demand?.checkSoon();
-    this.rejoin().catch((error: unknown) => {
+    this.unjail().catch((error: unknown) => {
       if (!this.isClosed)
         this.options.node.logger.warn(
           { err: error },
@@ -563,12 +570,12 @@ export class NetworkNode {
     this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
   }
 
-  private async rejoin(): Promise<void> {
+  private async unjail(): Promise<void> {
     // Wait until the chain has caught up. An outdated state may list this node as an active validator although it has
     // been jailed.
     const withinMs = this.pace.emptyPeriodS * 1000 + RECENT_MS;
     if (!this.isRecent(this.open!.client.chain.head, withinMs)) return;
-    await this.stake?.rejoin(this.stakeState()!);
+    await this.stake?.unjail(this.stakeState()!);
   }
 
   private async receive(from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
@@ -599,7 +606,7 @@ async function openExecution(
   const store = await LevelStore.open(dataDir);
   try {
     await checkVersion(store);
-    await checkOrigin(store, genesis);
+    await checkGenesis(store, genesis);
     const client = await ExecutionClient.open(store, chain);
     await schedule.adopt(store, client.chain.head);
     return { store, client };

@@ -71,7 +71,7 @@ export class Network {
       key,
       followerKey: key === undefined ? keyOf(name) : undefined,
       peering: { ...peering, listed, acceptsFollowers: acceptsFollowers || key === undefined },
-      isNewcomer: false,
+      isJoining: false,
     });
   }
 
@@ -79,7 +79,7 @@ export class Network {
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
     const listed = nodes.map(({ chain }) => ({ key: undefined, address: formatAddress(chain.peerAddress!) }));
     const peering = { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true };
-    return this.launch(name, { key: undefined, peering, isNewcomer: true });
+    return this.launch(name, { key: undefined, peering, isJoining: true });
   }
 
   private async launch(
@@ -87,7 +87,7 @@ export class Network {
     {
       peering,
       ...own
-    }: Pick<NetworkOptions, "key" | "followerKey" | "isNewcomer"> & { readonly peering: Omit<Peering, "founding"> },
+    }: Pick<NetworkOptions, "key" | "followerKey" | "isJoining"> & { readonly peering: Omit<Peering, "founding"> },
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);

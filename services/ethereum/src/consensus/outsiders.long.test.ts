@@ -11,11 +11,11 @@ import { type Input, RLP } from "@ethereumjs/rlp";
 import { createLegacyTx } from "@ethereumjs/tx";
 
 import { encodePayload } from "../chain/executor.ts";
-import { addresses, genesis, keys, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
+import { addresses, genesis, keys, attributes, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { NETWORK_GAS } from "../genesis/parameters.ts";
-import { readTransaction } from "../pool/admission.ts";
+import { readTransaction } from "../pool/validation.ts";
 import { Rejection } from "../pool/rejection.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
 import { networkChain } from "./network-node.ts";
@@ -98,8 +98,8 @@ async function survive(transactions: readonly Uint8Array[]): Promise<number> {
       continue;
     }
     const { head } = proposer.chain;
-    const block = await proposer.executor.build(head, proposal(head), proposer.candidates());
-    const verdict = await other.executor.execute(encodePayload(block), other.chain.head, proposal(head));
+    const block = await proposer.executor.build(head, attributes(head), proposer.candidates());
+    const verdict = await other.executor.execute(encodePayload(block), other.chain.head, attributes(head));
     assert.ok(verdict.type === "valid", `${JSON.stringify(verdict.type === "invalid" && verdict.reason)}: ${text}`);
     for (const [{ chain }, own] of [
       [proposer, block],
@@ -118,13 +118,13 @@ async function survive(transactions: readonly Uint8Array[]): Promise<number> {
 }
 
 for (const [type, fields] of VALID.entries()) {
-  test(`no odd field in a transaction of type ${type} halts a chain`, async () => {
+  test(`no unusual field in a transaction of type ${type} halts a chain`, async () => {
     const all = [[...fields], ...altered([...fields])].map((each) => encoded(type, each));
     assert.ok((await survive(all)) > 10);
   });
 }
 
-test("no odd input to a precompiled contract halts a chain", async () => {
+test("no unusual input to a precompiled contract halts a chain", async () => {
   const contracts = [...Array.from({ length: 17 }, (_, i) => i + 1), 0x100];
   const inputs = [1, 96, 128, 160, 192, 213, 256, 288, 384, 512].flatMap((length) => {
     return [0, 255].map((byte) => filled(length, byte));
@@ -157,7 +157,7 @@ test("with unlimited free gas, a proposer leaves out endless transactions and in
   for (const tx of [loop!, rounds!, payment!]) await pool.add(tx);
   const proposer = new SlowTransactions(client, { limitMs: () => 500, validators: () => [] });
   for (const slow of [loop!, rounds!]) {
-    const { block } = await proposer.build(chain.head, proposal(chain.head), new AbortController().signal);
+    const { block } = await proposer.build(chain.head, attributes(chain.head), new AbortController().signal);
     assert.deepEqual([block.transactions.map(hashOf), block.header.extraData], [[hashOf(payment!)], slow.hash()]);
     pool.drop(hashOf(slow));
   }
@@ -178,10 +178,10 @@ test("under Besu's usual gas limit, validators take neither a transaction nor a 
   };
   await assert.rejects(honest.pool.add(burning(NETWORK_GAS + 1n, 0)), /exceeds block gas limit/);
   const both = [burning(NETWORK_GAS, 0), burning(NETWORK_GAS, 1)];
-  const own = await honest.executor.build(head, proposal(head), both);
+  const own = await honest.executor.build(head, attributes(head), both);
   assert.equal(own.receipts.length, 1);
-  const payload = encodePayload(await faulty.executor.build(head, proposal(head), both));
-  assert.deepEqual(await honest.executor.execute(payload, head, proposal(head)), {
+  const payload = encodePayload(await faulty.executor.build(head, attributes(head), both));
+  assert.deepEqual(await honest.executor.execute(payload, head, attributes(head)), {
     type: "invalid",
     reason: "the transactions exceed the gas limit",
   });

@@ -16,7 +16,7 @@ import { Overlay, type OverlayOptions } from "./overlay.ts";
 const CLAIM = "0".repeat(16);
 
 /** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
-async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], claim = CLAIM) {
+async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], digest = CLAIM) {
   const received: string[] = [];
   /** What the gossip process and the downloads have received. */
   const others: unknown[] = [];
@@ -32,8 +32,8 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
     request: (request: EngineRequest) => requests.push(request),
     receive: (from: string, { type }: EngineVocabulary["Message"]) => received.push(`${type} ${from}`),
   };
-  const seats = [A, B].map(({ address }) => ({ address, power: 1, priority: 0, missed: 0 }));
-  const state = { height: 1, validators: seats, admitted: [A, B, C].map(({ address }) => address) };
+  const validators = [A, B].map(({ address }) => ({ address, power: 1, priority: 0, missed: 0 }));
+  const state = { height: 1, validators, admitted: [A, B, C].map(({ address }) => address) };
   const founding = { dataDir: `${tmpdir()}/quorate-no-such-directory`, founders: [] };
   const overlay = new Overlay({
     // The cast is safe because an overlay uses no other part of its node and its engine.
@@ -46,7 +46,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
     signer,
     state: () => state,
     earlyBlocks: 0,
-    claim,
+    digest,
     onFounded: () => {},
     onTransactions: () => {},
     onDownload: (from, message) => others.push({ from, message }),
@@ -102,7 +102,7 @@ test("a vote for something that is neither a block's hash nor nil ends the link,
   assert.equal(a.received.length, 2);
 });
 
-test("a validator cannot make another one pass a flood on to the rest", async (t) => {
+test("a validator does not relay another validator's flood of messages", async (t) => {
   const a = await start(t, A, []);
   const { overlay } = await start(t, B, [a]);
   await until("it is linked", () => overlay.peers.get(validatorName(A.address)));
@@ -112,26 +112,26 @@ test("a validator cannot make another one pass a flood on to the rest", async (t
   assert.ok(a.others.length > 0 && a.others.length < 1000, `${a.others.length} were taken`);
 });
 
-test("a node learns the schedules of validators and listed peers, but keeps no stranger's and no oversized one", async (t) => {
+test("a node learns the schedules of validators and listed peers, but keeps no unknown node's and no oversized one", async (t) => {
   const other = "1".repeat(16);
   const a = await start(t, A, [], other);
   const oversized = "1".repeat(1000);
-  for (const [signer, claim] of [
+  for (const [signer, digest] of [
     [OUTSIDER, CLAIM],
     [C, oversized],
     [B, CLAIM],
   ] as const) {
-    const { overlay } = await start(t, signer, [a], claim);
-    await until("it has the answer", () => (overlay.compareSchedules(), overlay.claims.size > 0));
-    assert.deepEqual([...overlay.claims], [[A.address, other]]);
+    const { overlay } = await start(t, signer, [a], digest);
+    await until("it has the answer", () => (overlay.compareSchedules(), overlay.digests.size > 0));
+    assert.deepEqual([...overlay.digests], [[A.address, other]]);
   }
-  assert.deepEqual([...a.overlay.claims], [[B.address, CLAIM]]);
+  assert.deepEqual([...a.overlay.digests], [[B.address, CLAIM]]);
   a.state.admitted = [A.address];
   await a.overlay.close();
-  await until("the claim ends with the link", () => a.overlay.claims.size === 0);
+  await until("the digest ends with the link", () => a.overlay.digests.size === 0);
 });
 
-test("however much gossip a validator has to pass on, only a little of it is ahead of its next vote", async (t) => {
+test("however much gossip a validator has to relay, only a little of it is queued ahead of its next vote", async (t) => {
   const a = await start(t, A, []);
   const { overlay } = await start(t, B, [a]);
   const to = validatorName(A.address);

@@ -5,7 +5,7 @@
  */
 
 import {
-  Allowances,
+  RateLimiter,
   ChainGossip,
   type EngineVocabulary,
   gossipCodec,
@@ -50,8 +50,8 @@ export interface OverlayOptions {
   readonly state: () => ValidatorSet;
   /** The number of blocks that a minority of the founders can make before the others have begun to sign. */
   readonly earlyBlocks: number;
-  /** The digest of the changes that its genesis file schedules. */
-  readonly claim: string;
+  /** The digest of the changes that this node's genesis file schedules. */
+  readonly digest: string;
   /** Called when the founders have agreed that the chain is new. */
   readonly onFounded: () => void;
   readonly tls: PortTls | undefined;
@@ -67,17 +67,17 @@ export type Packet =
   | { readonly type: "download"; readonly message: DownloadMessage }
   /** The sender's operator has said that the chain is new, and the sender has no blocks. */
   | { readonly type: "founding" }
-  /** The digest of the sender's schedule. A `schedule` packet asks for the receiver's in a `scheduled` one. */
-  | { readonly type: "schedule"; readonly claim: string }
-  | { readonly type: "scheduled"; readonly claim: string };
+  /** The digest of the sender's schedule. A `schedule` packet asks for the receiver's in a `scheduleReply`. */
+  | { readonly type: "schedule"; readonly digest: string }
+  | { readonly type: "scheduleReply"; readonly digest: string };
 
 export const PACKET: Codec<Packet> = union<Packet>({
   engine: [1, { message: messageCodec }],
   gossip: [2, { message: gossipCodec }],
   download: [3, { message: downloadCodec }],
   founding: [4, {}],
-  schedule: [5, { claim: text }],
-  scheduled: [6, { claim: text }],
+  schedule: [5, { digest: text }],
+  scheduleReply: [6, { digest: text }],
 });
 
 const NO_RECORDS: Codec<never> = {
@@ -88,16 +88,16 @@ const NO_RECORDS: Codec<never> = {
 };
 
 /** The types of consensus messages that every node may send. All others are accepted only from validators. */
-const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
+const OPEN_TO_ALL: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 /** The types of gossip messages that concern transactions. All others maintain the neighbours. */
-const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
+const TRANSACTION_GOSSIP: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
 /**
  * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because each
  * can make several nodes open connections.
  */
 const FORWARDED: ReadonlySet<string> = new Set(["join", "forwardJoin", "shuffle"]);
 const FORWARDED_PER_SECOND = 10;
-/** How often a founder without blocks looks for the mark of `quorate init`. */
+/** How often a founder without blocks looks for the marker file of `quorate init`. */
 const FOUNDING_MS = 200;
 
 export class Overlay {
@@ -108,9 +108,9 @@ export class Overlay {
   private readonly gossip: Driver<GossipVocabulary>;
   /** The keys of the other validators. It is empty unless this node is a validator itself. */
   private others: readonly string[] = [];
-  private readonly forwarded = new Allowances(FORWARDED_PER_SECOND);
-  /** The last claims of validators and listed peers, by the name of the link on which they came. */
-  private readonly claimed = new Map<NodeId, readonly [peer: string, claim: string]>();
+  private readonly forwarded = new RateLimiter(FORWARDED_PER_SECOND);
+  /** The latest schedule digests of validators and listed peers, by the name of the link on which they came. */
+  private readonly schedules = new Map<NodeId, readonly [peer: string, digest: string]>();
   private awaitingInit: NodeJS.Timeout | undefined;
 
   constructor(options: OverlayOptions) {
@@ -176,13 +176,17 @@ export class Overlay {
 
   /**
    * The nodes from which this node downloads the chain. They are those that its operator has listed, under names that
-   * never change, or else its peers. Nodes that are down count too, so that the first to answer is not believed alone.
+   * never change, or else its peers. Nodes that are down count too, so that this node does not rely only on the first
+   * one that answers.
    */
   get sources(): readonly NodeId[] {
     return this.contacts.length > 0 ? this.contacts : [...this.peers.keys()];
   }
 
-  /** Returns the IP address of a stranger, or "" if it has left. Returns undefined for a peer and for a node in `--peers`. */
+  /**
+   * Returns the IP address of an unknown node, or "" if it has left. Returns undefined for a peer and for a node in
+   * `--peers`.
+   */
   originOf(node: NodeId): string | undefined {
     if (this.peers.has(node) || this.contacts.includes(node)) return undefined;
     return this.links.originAt(node) ?? "";
@@ -204,19 +208,19 @@ export class Overlay {
   }
 
   /** The digests that the connected validators and listed peers claim for their schedules, by their keys or else their addresses. */
-  get claims(): ReadonlyMap<string, string> {
-    for (const name of this.claimed.keys()) if (this.links.senderAt(name) === undefined) this.claimed.delete(name);
-    return new Map(this.claimed.values());
+  get digests(): ReadonlyMap<string, string> {
+    for (const name of this.schedules.keys()) if (this.links.senderAt(name) === undefined) this.schedules.delete(name);
+    return new Map(this.schedules.values());
   }
 
   /** Exchanges schedules over the links that are kept open anyway. */
   compareSchedules(): void {
     const { links, options } = this;
-    const listed = this.contacts.filter((address) => links.kept.includes(address) || this.neighbours.includes(address));
+    const listed = this.contacts.filter((each) => links.persistent.includes(each) || this.neighbours.includes(each));
     const names = [...this.others.map(validatorName), ...listed.map((address) => this.nameAt(address))];
     for (const name of new Set(names)) {
       if (links.senderAt(name) !== undefined)
-        links.send(name, () => encode(PACKET, { type: "schedule", claim: options.claim }));
+        links.send(name, () => encode(PACKET, { type: "schedule", digest: options.digest }));
     }
   }
 
@@ -237,8 +241,9 @@ export class Overlay {
     }
     const bound = await this.links.listen(peering.listenAt, peering.host);
     const self = formatAddress({ host: peering.host, port: bound.port });
-    // The kept links take no part in the search for neighbours, so that no stranger's gossip or address travels on them.
-    const contacts = this.contacts.filter((address) => !this.links.kept.includes(address));
+    // The persistent links take no part in the search for neighbours, so that no unknown node's gossip or address
+    // travels on them.
+    const contacts = this.contacts.filter((address) => !this.links.persistent.includes(address));
     this.gossip.request({ type: "contacts", self, contacts }, () => {});
     if (peering.acceptsFollowers) node.logger.info(`a follower of this node needs --peers ${self} ${flags}`);
     return bound;
@@ -260,7 +265,7 @@ export class Overlay {
     const peers = [...this.peers.keys()];
     engine.request({ type: "peers", peers }, () => {});
     // A validator and its follower are always neighbours, because their link is the public's only way to the chain.
-    const pinned = this.links.kept.filter((name) => this.links.senderAt(name) && this.nameAt(name) === name);
+    const pinned = this.links.persistent.filter((name) => this.links.senderAt(name) && this.nameAt(name) === name);
     this.gossip.request({ type: "peers", peers, pinned }, () => {});
   }
 
@@ -286,8 +291,8 @@ export class Overlay {
    * @throws MalformedInput
    */
   private receive(sender: Sender, packet: Packet): void {
-    if (packet.type === "schedule" || packet.type === "scheduled") {
-      return this.onClaim(sender, packet.claim, packet.type === "schedule");
+    if (packet.type === "schedule" || packet.type === "scheduleReply") {
+      return this.onSchedule(sender, packet.digest, packet.type === "schedule");
     }
     demand(isWellFormed(packet), "a vote is for a block's hash or for nil");
     if (packet.type === "gossip" && FORWARDED.has(packet.message.type)) {
@@ -299,23 +304,24 @@ export class Overlay {
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
     else if (packet.type === "download") this.options.onDownload(from, packet.message);
     else if (packet.type === "founding") this.founding.onAnnounced(sender.validator ?? "");
-    // Dropping a vote is no accusation. Its sender may be a block ahead, and so know that it has become a validator.
-    else if (OF_NEIGHBOURS.has(packet.message.type) || this.mayVote(sender)) {
+    // A vote from a non-validator is dropped, but is not a fault. Its sender may be a block ahead of this node, and
+    // have become a validator in that block.
+    else if (OPEN_TO_ALL.has(packet.message.type) || this.mayVote(sender)) {
       this.options.engine.receive(from, packet.message);
     }
   }
 
-  private onClaim({ address, validator }: Sender, claim: string, isQuestion: boolean): void {
-    const { node, claim: own } = this.options;
+  private onSchedule({ address, validator }: Sender, digest: string, isRequest: boolean): void {
+    const { node, digest: own } = this.options;
     const name = validator === undefined ? address : validatorName(validator);
-    if (isQuestion) this.links.send(name, () => encode(PACKET, { type: "scheduled", claim: own }));
+    if (isRequest) this.links.send(name, () => encode(PACKET, { type: "scheduleReply", digest: own }));
     // An address that is listed with a key carries only that key's link, also after the key has stopped validating.
     const listed = this.links.listed.find((each) => each.address === address);
     const peer = validator ?? listed?.key ?? listed?.address;
-    if (peer === undefined || claim.length !== DIGEST_LENGTH) return;
-    for (const [other, [known]] of this.claimed) if (known === peer) this.claimed.delete(other);
-    this.claimed.set(name, [peer, claim]);
-    if (claim === own) return;
+    if (peer === undefined || digest.length !== DIGEST_LENGTH) return;
+    for (const [other, [known]] of this.schedules) if (known === peer) this.schedules.delete(other);
+    this.schedules.set(name, [peer, digest]);
+    if (digest === own) return;
     node.warnings.warn(peer, `${peer} has other transitions or another osakaTime in its genesis file than this node`);
   }
 
@@ -348,5 +354,5 @@ function isWellFormed(packet: Packet): boolean {
 
 function gossipIn(packet: Packet): Gossip | undefined {
   if (packet.type !== "gossip") return undefined;
-  return OF_TRANSACTIONS.has(packet.message.type) ? "transactions" : "neighbours";
+  return TRANSACTION_GOSSIP.has(packet.message.type) ? "transactions" : "neighbours";
 }

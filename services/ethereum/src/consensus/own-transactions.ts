@@ -11,7 +11,7 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
-import { checkLowestFee } from "../pool/admission.ts";
+import { checkLowestFee } from "../pool/validation.ts";
 
 /**
  * Maximum number of transactions that one call of `sendAgain` resends. The limit applies separately to our own clients'

@@ -6,18 +6,18 @@ import { invalidParams, refused } from "../rpc/errors.ts";
 import { hex } from "../rpc/format.ts";
 import type { Methods } from "../rpc/method.ts";
 import { hash, quantity, required } from "../rpc/parameters.ts";
-import type { OpenExecution } from "./consensus-link.ts";
+import type { OpenExecution } from "./consensus-adapter.ts";
 import { storedBlock } from "./engine-blocks.ts";
-import type { Oversight } from "./oversight.ts";
+import type { ValidatorMonitor } from "./validator-monitor.ts";
 
 /** The number of blocks that `qbft_getSignerMetrics` covers by default, as in Besu. */
 const USUAL_BLOCKS = 100;
 /** One call reads at most this many blocks. */
 const BLOCKS_MAX = 1000;
 
-export function qbftMethods({ client, store }: OpenExecution, oversight: Oversight): Methods {
+export function qbftMethods({ client, store }: OpenExecution, monitor: ValidatorMonitor): Methods {
   const { chain } = client;
-  const { history } = oversight;
+  const { history } = monitor;
   /** Resolves a tag or a number to a height, without reading the block, which this node may not have executed. */
   const heightOf = (value: unknown): number => {
     if (value === "earliest") return 0;
@@ -35,14 +35,14 @@ export function qbftMethods({ client, store }: OpenExecution, oversight: Oversig
   return {
     qbft_getValidatorsByBlockNumber: (params) => {
       const block = required(params, 0);
-      return block === "pending" ? oversight.validators : validatorsOf(heightOf(block));
+      return block === "pending" ? monitor.validators : validatorsOf(heightOf(block));
     },
     qbft_getValidatorsByBlockHash: async (params) => {
       const block = await findBlock(client, hash(required(params, 0), "block hash"));
       return block !== undefined && (await chain.isCanonical(block)) ? validatorsOf(numberOf(block)) : null;
     },
     qbft_getPendingVotes: () => {
-      return Object.fromEntries(oversight.openVotes.map(({ candidate, authorize }) => [candidate, authorize]));
+      return Object.fromEntries(monitor.openVotes.map(({ candidate, authorize }) => [candidate, authorize]));
     },
     qbft_getSignerMetrics: async ([from, to]) => {
       // As in Besu, the range ends before its second block.

@@ -7,7 +7,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { encodePayload, Executor } from "../chain/executor.ts";
 import { fundedAccounts } from "../development/accounts.ts";
-import { addresses, keys, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
+import { addresses, keys, attributes, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { Stopwatch } from "../execution/stopwatch.ts";
 import { WorldState } from "../execution/world-state.ts";
@@ -53,7 +53,7 @@ async function start(t: TestContext, { validators = VALIDATORS, freeGas = false,
   /** Has a validator build a block, and all nodes adopt it. Returns its transactions, and the time that the build took. */
   const propose = async (validator: number) => {
     const [{ head }, startMs] = [clients[validator]!.chain, time.nowMs];
-    const chosen = proposal(head, addresses[validator]);
+    const chosen = attributes(head, addresses[validator]);
     const built = await builders[validator]!.build(head, chosen, t.signal);
     const tookMs = time.nowMs - startMs;
     for (const { executor, chain } of clients) {
@@ -105,7 +105,7 @@ test("a validator that has reported a transaction accepts it in the block of a f
   assert.deepEqual(await propose(1), [[hashOf(slowFrom(0))], 4000]);
 });
 
-test("many slow transactions cost a block the limit once, and a transfer that arrives meanwhile gets in", async (t) => {
+test("many slow transactions delay a block by only one time limit, and a transfer that arrives meanwhile is included", async (t) => {
   const { time, send, propose, reasons } = await start(t);
   const [slow, payment] = [[0, 1, 2].map((sender) => slowFrom(sender)), transfer(5, 0, PAYEE)];
   await send(...slow);
@@ -238,7 +238,7 @@ test("a block that runs out of time still reports a slow transaction", async (t)
   assert.deepEqual(reasons(twiceAsSlow), ["slow"]);
 });
 
-test("a sender that raises its tip keeps the blocks for which it has waited", async (t) => {
+test("raising its tip does not reset the number of blocks for which a sender has waited", async (t) => {
   const { time, send, propose } = await start(t);
   time.limitsMs.fill(7000);
   await send(...Array.from({ length: 8 }, (_, nonce) => slowFrom(0, nonce)), deployment(7, 5_000_000));

@@ -15,11 +15,11 @@
  */
 
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
-import type { Validator } from "@quorate/blockchain";
+import { totalPower, type Validator } from "@quorate/blockchain";
 import { BoundedMap } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import { type Proposal, TooSlow } from "../chain/executor.ts";
+import { type BlockAttributes, TooSlow } from "../chain/executor.ts";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 
@@ -31,6 +31,7 @@ export interface SlowOptions {
   readonly onSlow?: (details: { readonly hash: Hex; readonly limitMs: number }) => void;
 }
 
+/** The number of slow transactions, and of reported ones, that this node remembers. */
 const REMEMBERED = 10_000;
 /** The `extraData` with which a proposer asks the next proposer for a fair block. A report takes precedence. */
 const OUT_OF_TIME = bytesToHex(Buffer.from("out of time"));
@@ -50,11 +51,11 @@ export class SlowTransactions {
   }
 
   /** Builds a block from the pool's transactions. After half of the time limit, no further transaction is started. */
-  async build(parent: ExecutedBlock, proposal: Proposal, signal: AbortSignal): Promise<ExecutedBlock> {
+  async build(parent: ExecutedBlock, attributes: BlockAttributes, signal: AbortSignal): Promise<ExecutedBlock> {
     const { client, exceededMs, reporters } = this;
     const transactionMs = this.options.limitMs();
     const isSlow = (hash: Hex): boolean => (exceededMs.get(hash) ?? 0) >= transactionMs;
-    const isUnreported = (hash: Hex): boolean => reporters.get(hash)?.has(proposal.coinbase.toString()) !== true;
+    const isUnreported = (hash: Hex): boolean => reporters.get(hash)?.has(attributes.coinbase.toString()) !== true;
     const isFair = bytesToHex(parent.block.header.extraData) === OUT_OF_TIME;
     for (let candidates = client.candidates(); ;) {
       if (isFair) candidates = client.pool.inFairOrder(candidates);
@@ -63,7 +64,7 @@ export class SlowTransactions {
       const extraData = (isOutOfTime: boolean) => hexToBytes(report ?? (isOutOfTime && !isFair ? OUT_OF_TIME : "0x"));
       const options = { signal, beginMs: transactionMs / 2, transactionMs, extraData };
       try {
-        return await client.executor.build(parent, proposal, others, options);
+        return await client.executor.build(parent, attributes, others, options);
       } catch (error) {
         if (!(error instanceof TooSlow)) throw error;
         exceededMs.set(error.transaction, transactionMs);
@@ -84,13 +85,10 @@ export class SlowTransactions {
     this.reporters.set(hash, reporters);
     const all = this.options.validators();
     // Proof of work has no validators to count, so there any miner's report is enough.
-    if (all.length > 0 && 3 * powerOf(all.filter(({ address }) => reporters.has(address))) <= powerOf(all)) return;
+    const reporting = all.filter(({ address }) => reporters.has(address));
+    if (all.length > 0 && 3 * totalPower(reporting) <= totalPower(all)) return;
     reporters.clear();
     const message = `execution takes the validators more than ${this.options.limitMs()} ms: split the work into smaller transactions`;
     this.client.pool.ban(hash, { reason: "slow", message });
   }
-}
-
-function powerOf(validators: readonly Validator[]): number {
-  return validators.reduce((sum, { power }) => sum + power, 0);
 }

@@ -10,7 +10,7 @@ import type { Store } from "../storage/store.ts";
 import { storedBlock } from "./engine-blocks.ts";
 
 /** A validator's record since the genesis block. A height is 0 if there is no such block. */
-export interface Turns {
+export interface ProposerStats {
   readonly proposed: number;
   readonly lastProposed: number;
   /** The number of rounds in which it was this validator's turn to propose, and that ended without a block. */
@@ -23,20 +23,20 @@ interface Stored {
   readonly state: StakeState;
   /** Each set of validators with the first block that it decided on, oldest first. */
   readonly sets: readonly (readonly [height: number, validators: readonly string[]])[];
-  readonly turns: readonly (readonly [validator: string, turns: Turns])[];
+  readonly turns: readonly (readonly [validator: string, turns: ProposerStats])[];
 }
 
 const KEY = "mvalidators";
 /** The index is stored at least once in this many blocks. A restart reads the later blocks again. */
 const SAVED_BLOCKS = 1000;
-const NO_TURNS: Turns = { proposed: 0, lastProposed: 0, missedRounds: 0, lastMissed: 0 };
+const NO_STATS: ProposerStats = { proposed: 0, lastProposed: 0, missedRounds: 0, lastMissed: 0 };
 
 export class ValidatorHistory {
   private readonly store: Store;
   private readonly rules: StakeRules;
   private state: StakeState;
   private sets: Stored["sets"];
-  private readonly turns: Map<string, Turns>;
+  private readonly turns: Map<string, ProposerStats>;
   private running: Promise<void> = Promise.resolve();
   private target = 0;
   private isClosed = false;
@@ -67,8 +67,8 @@ export class ValidatorHistory {
     return height > this.height ? undefined : this.sets.findLast(([from]) => from <= height)?.[1];
   }
 
-  turnsOf(validator: string): Turns {
-    return this.turns.get(validator) ?? NO_TURNS;
+  statsOf(validator: string): ProposerStats {
+    return this.turns.get(validator) ?? NO_STATS;
   }
 
   /** Extends the index up to a final block that is in the store. */
@@ -96,11 +96,11 @@ export class ValidatorHistory {
       const validators = this.rules.validatorsOf(this.state).map(({ address }) => address);
       if (validators.join() !== this.sets.at(-1)![1].join()) this.sets = [...this.sets, [height, validators]];
       for (const validator of this.rules.missedBy(this.state, block)) {
-        const turns = this.turnsOf(validator);
+        const turns = this.statsOf(validator);
         this.turns.set(validator, { ...turns, missedRounds: turns.missedRounds + 1, lastMissed: height });
         hasMissed = true;
       }
-      const turns = this.turnsOf(proposer);
+      const turns = this.statsOf(proposer);
       this.turns.set(proposer, { ...turns, proposed: turns.proposed + 1, lastProposed: height });
       this.state = state;
       if (height % SAVED_BLOCKS === 0) await this.save();

@@ -88,7 +88,7 @@ test("a consortium expels a running validator and admits another one, on a chain
   const fifth = await network.start("n5", keyOf("n5"));
   await vote(network, ["n1", "n2"], addressOf(keyOf("n5")), true);
   await validatorsAre("n1", "n2", "n3", "n5");
-  // Without n2, every block needs the newcomer. Among four blocks in a row, one is the dead validator's turn.
+  // Without n2, every block needs the new validator. Among four blocks in a row, one is the dead validator's turn.
   for (const name of ["n2", "n4"]) await network.running.get(name)!.stop();
   for (let nonce = 1; nonce <= 4; nonce++) await pay(fifth, nonce);
   // The two validators that are left notice that they lack a quorum, although no transaction waits.
@@ -117,7 +117,7 @@ test("a deposit gives no power until the validators admit the account, which is 
   await vote(network, ["n1", "n2", "n3"], address, true);
   await becomes(founder, address, "active");
   await until(
-    "the newcomer has proposed a block",
+    "the new validator has proposed a block",
     async () => {
       const blocks = await founder.chain.inspection!.blocks(20);
       return blocks.some(({ proposer }) => proposer === address);
@@ -125,7 +125,8 @@ test("a deposit gives no power until the validators admit the account, which is 
     CHAIN_MS,
   );
 
-  // With one of five validators down, no block is decided without the newcomer's votes. So they cannot come too late.
+  // With one of five validators down, no block is decided without the new validator's votes. So they cannot come too
+  // late.
   await network.running.get("n4")!.stop();
   voteTwice(t, fifth);
   for (const node of network.running.values()) await becomes(node, address, "expelled");
@@ -157,18 +158,18 @@ test("a consortium sees votes, double votes and missed rounds, and replaces lost
   });
   const [n1, n2, n3, n4] = ["n1", "n2", "n3", "n4"].map((name) => addressOf(keyOf(name))) as [Hex, Hex, Hex, Hex];
   const node = () => network.running.get("n1")!;
-  const conduct = () => node().chain.inspection!.conduct!()!;
+  const report = () => node().chain.inspection!.report!()!;
   const ask = async (method: string, ...params: unknown[]) => (await call(node().url, method, ...params)).result;
   const stop = (...names: string[]) => Promise.all(names.map((name) => network.running.get(name)!.stop()));
   voteTwice(t, network.running.get("n4")!);
   await vote(network, ["n2", "n3"], n4, false);
   await vote(network, ["n4"], "\u001b[2J", true);
-  await until("both votes are open", () => conduct().openVotes.some(({ voters }) => voters.length === 2), CHAIN_MS);
-  await until("n4 has had its turn", () => conduct().turns[n4]!.proposed > 1, CHAIN_MS);
+  await until("both votes are open", () => report().openVotes.some(({ voters }) => voters.length === 2), CHAIN_MS);
+  await until("n4 has had its turn", () => report().turns[n4]!.proposed > 1, CHAIN_MS);
   assert.deepEqual(await ask("qbft_getPendingVotes"), { [n4]: false });
   await stop("n4");
   const since = node().chain.engine.head.height;
-  await until("n4 misses a round", () => conduct().turns[n4]!.lastMissed > since, CHAIN_MS);
+  await until("n4 misses a round", () => report().turns[n4]!.lastMissed > since, CHAIN_MS);
   assert.match(JSON.stringify(await ask("qbft_getSignerMetrics")), new RegExp(`"${n4}","proposedBlockCount":"0x[1-9]`));
 
   await stop("n3");
@@ -184,14 +185,14 @@ test("a consortium sees votes, double votes and missed rounds, and replaces lost
   assert.deepEqual(await ask("qbft_getValidatorsByBlockNumber", "latest"), validators);
   assert.deepEqual(await ask("qbft_getPendingVotes"), {});
   assert.deepEqual(
-    conduct().doubleVotes.map(({ second }) => second.voter),
+    report().doubleVotes.map(({ second }) => second.voter),
     [n4],
   );
 
   // The keys were not lost after all. Nodes that disagree are named, but their word alone turns no client away.
   network.settings = original;
   const returning = [network.start("n3"), network.start("n4")];
-  await until("both are named", () => [n3, n4].every((key) => conduct().differing.includes(key)), CHAIN_MS);
+  await until("both are named", () => [n3, n4].every((key) => report().differing.includes(key)), CHAIN_MS);
   await pay(node(), 1);
   await Promise.all(returning);
   assert.deepEqual(network.problems, []);

@@ -11,7 +11,7 @@ import type { VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
-import type { Proposal } from "../chain/executor.ts";
+import type { BlockAttributes } from "../chain/executor.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import type { BlockTiming } from "../genesis/parameters.ts";
@@ -61,7 +61,7 @@ export class DevelopmentChain {
   private readonly client: ExecutionClient;
   private readonly genesis: ExecutedBlock;
   private readonly onError: (error: unknown) => void;
-  private readonly turns = new OneAtATime();
+  private readonly queue = new OneAtATime();
   private readonly snapshots = new Map<number, Snapshot>();
   /**
    * The highest snapshot id so far. Ids are never reused, or a test with an old id could restore another test's
@@ -78,7 +78,7 @@ export class DevelopmentChain {
     this.client = client;
     this.genesis = client.chain.genesis;
     this.onError = onError;
-    client.proposal = () => this.proposal();
+    client.nextAttributes = () => this.nextAttributes();
   }
 
   /** The head block's timestamp. */
@@ -97,7 +97,7 @@ export class DevelopmentChain {
       throw new Rejection(`max fee per gas less than block base fee: ${fees}`);
     }
     const hash = await this.client.pool.add(tx);
-    if (this.automine) await this.turns.run(() => this.mineEach());
+    if (this.automine) await this.queue.run(() => this.mineEach());
     return hash;
   }
 
@@ -106,7 +106,7 @@ export class DevelopmentChain {
    * @param intervalSeconds - The time between the blocks' timestamps. With 0, the clock decides.
    */
   mine(count: number = 1, intervalSeconds: number = 0): Promise<void> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const space = (parent: ExecutedBlock): void => {
         const last = timestampOf(parent);
         if (intervalSeconds > 0) this.clock.setNext(last + intervalSeconds, last);
@@ -115,9 +115,9 @@ export class DevelopmentChain {
         if (i > 0 && count - i >= MANY_BLOCKS && this.client.pool.executable(0n).length === 0) {
           return addEmptyBlocks(this.client, count - i, (parent) => {
             space(parent);
-            const proposal = this.proposal(parent);
-            this.onBlock(proposal);
-            return proposal;
+            const attributes = this.nextAttributes(parent);
+            this.onBlock(attributes);
+            return attributes;
           });
         }
         if (i > 0) space(this.client.chain.head);
@@ -130,7 +130,7 @@ export class DevelopmentChain {
    * Applies the block periods that the chain was started with. A block period turns automine off. Without one, the chain
    * checks every second whether an empty block is due.
    */
-  keepTime({ blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty }: BlockTiming): void {
+  applyTiming({ blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty }: BlockTiming): void {
     if (period === undefined && empty === undefined) return;
     this.automine = period === undefined;
     const ms = 1000 * (period ?? 1);
@@ -161,7 +161,7 @@ export class DevelopmentChain {
 
   /** Changes accounts without a transaction. */
   edit(work: (vm: VM) => Promise<void>): Promise<void> {
-    return this.turns.run(() => this.client.edit(work));
+    return this.queue.run(() => this.client.edit(work));
   }
 
   /** Drops one sender's pending transactions, or everyone's if no sender is given. */
@@ -176,7 +176,7 @@ export class DevelopmentChain {
    * @returns the snapshot's id, counted from 1.
    */
   snapshot(): Promise<number> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const { head } = this.client.chain;
       const chosen = { clock: this.clock.save(), choices: { ...this.choices } };
       this.snapshots.set(++this.lastSnapshot, { head, waiting: this.waiting(), ...chosen });
@@ -186,7 +186,7 @@ export class DevelopmentChain {
 
   /** Restores a snapshot, and deletes it along with all later snapshots. Returns false for an unknown id. */
   revert(id: number): Promise<boolean> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const snapshot = this.snapshots.get(id);
       if (snapshot === undefined) return false;
       for (const each of this.snapshots.keys()) if (each >= id) this.snapshots.delete(each);
@@ -202,7 +202,7 @@ export class DevelopmentChain {
    * @throws RpcError if the chain has fewer blocks.
    */
   rollback(depth: number): Promise<void> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const { chain } = this.client;
       const height = numberOf(chain.head);
       if (depth > height) throw invalidParams(`invalid depth: the head is block ${height}`);
@@ -212,7 +212,7 @@ export class DevelopmentChain {
 
   /** Resets the chain to its genesis block. */
   reset(): Promise<void> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       this.snapshots.clear();
       this.clock = new Clock();
       this.choices = { coinbase: createZeroAddress() };
@@ -222,7 +222,7 @@ export class DevelopmentChain {
   }
 
   save(): Promise<SavedState> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const { chain, nodes } = this.client;
       const blocks: ExecutedBlock[] = [];
       for (let i = 0; i <= numberOf(chain.head); i++) blocks.push((await chain.at(i))!);
@@ -240,7 +240,7 @@ export class DevelopmentChain {
 
   /** Replaces the chain with a saved state, and empties the pool. Earlier snapshots stay valid. */
   load(state: SavedState): Promise<void> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       const { chain, nodes } = this.client;
       for (const [key, value] of state.nodes) await nodes.put(key, value);
       for (const block of state.blocks) await chain.add(block);
@@ -287,20 +287,20 @@ export class DevelopmentChain {
 
   private async propose(candidates: readonly TypedTransaction[]): Promise<ExecutedBlock> {
     const { chain, executor } = this.client;
-    const proposal = this.proposal();
-    const block = await executor.build(chain.head, proposal, candidates);
-    this.onBlock(proposal);
+    const attributes = this.nextAttributes();
+    const block = await executor.build(chain.head, attributes, candidates);
+    this.onBlock(attributes);
     await chain.add(block);
     await chain.adopt(block.hash, { safe: block.hash, finalized: block.hash });
     return block;
   }
 
-  private onBlock({ timestamp }: Proposal): void {
+  private onBlock({ timestamp }: BlockAttributes): void {
     this.clock.onBlock(timestamp);
     this.choices = { ...this.choices, baseFeePerGas: undefined, random: undefined };
   }
 
-  private proposal(parent: ExecutedBlock = this.client.chain.head): Proposal {
+  private nextAttributes(parent: ExecutedBlock = this.client.chain.head): BlockAttributes {
     const { coinbase, gasLimit, baseFeePerGas, random } = this.choices;
     return {
       timestamp: this.clock.timestampAfter(timestampOf(parent)),

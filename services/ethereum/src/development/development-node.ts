@@ -57,7 +57,7 @@ export class DevelopmentNode {
     const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
-    this.chain.keepTime(options.timing ?? {});
+    this.chain.applyTiming(options.timing ?? {});
     const node: RpcNode = { client, send: (tx) => this.chain.send(tx), version: VERSION, peers: () => 0 };
     const methods = developmentMethods(node, this.chain, wallet, log);
     this.endpoint = new Endpoint({

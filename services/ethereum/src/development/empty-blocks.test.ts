@@ -4,20 +4,20 @@ import { test } from "node:test";
 import { numberOf } from "../chain/executed-block.ts";
 import { call, startNode } from "../clients/node.fixture.ts";
 import { beginBlock, HISTORY_CONTRACT } from "../execution/system-contracts.ts";
-import { addresses, extend, open, proposal, transfer } from "../execution-client.fixture.ts";
+import { addresses, extend, open, attributes, transfer } from "../execution-client.fixture.ts";
 import { addEmptyBlocks } from "./empty-blocks.ts";
 
 test("a single empty block is the one that execution builds", async () => {
   const client = await open();
   const built = await extend(client, client.chain.genesis);
-  await addEmptyBlocks(client, 1, proposal);
+  await addEmptyBlocks(client, 1, attributes);
   assert.equal(client.chain.head.hash, built.hash);
 });
 
 test("the last of many empty blocks has the writes of all, and the chain goes on", async () => {
   const client = await open();
   const { chain } = client;
-  for (const count of [20, 20]) await addEmptyBlocks(client, count, proposal);
+  for (const count of [20, 20]) await addEmptyBlocks(client, count, attributes);
   const last = chain.head;
   const blocks = await Promise.all(Array.from({ length: 40 }, (_, i) => chain.at(i + 1)));
   const next = await extend(client, last, transfer(0, 0, addresses[1]!));

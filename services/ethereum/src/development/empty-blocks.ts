@@ -13,7 +13,7 @@ import { RLP } from "@ethereumjs/rlp";
 import { type Address, bytesToHex, unpadBytes } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import { type Proposal, startOf } from "../chain/executor.ts";
+import { type BlockAttributes, startOf } from "../chain/executor.ts";
 import { slotKey, startWrites } from "../execution/system-contracts.ts";
 import { withEntries } from "../execution/tries.ts";
 import type { ExecutionClient } from "../execution-client.ts";
@@ -26,12 +26,12 @@ const AT_ONCE = 256;
 
 /**
  * Appends `count` empty blocks to the chain.
- * @param propose - Returns the proposal for each block, given its parent.
+ * @param propose - Returns the attributes of each block, given its parent.
  */
 export async function addEmptyBlocks(
   client: ExecutionClient,
   count: number,
-  propose: (parent: ExecutedBlock) => Proposal,
+  propose: (parent: ExecutedBlock) => BlockAttributes,
 ): Promise<void> {
   const { chain, rules } = client;
   const writes: Writes = new Map();

@@ -75,7 +75,7 @@ export async function decodeState(bytes: Uint8Array, rules: Rules): Promise<Save
   const text = Buffer.from(description).toString();
   const { chain, clock } = JSON.parse(text) as { chain: string; clock: ClockState };
   if (chain !== nameOf(rules)) {
-    throw invalidParams(`invalid state: it is of ${chain}, and this is ${nameOf(rules)}`);
+    throw invalidParams(`invalid state: it belongs to ${chain}, but this is ${nameOf(rules)}`);
   }
   return {
     blocks: blocks.map((block) => decodeExecuted(block, rules)),

@@ -3,8 +3,8 @@ import { test } from "node:test";
 
 import { RLP } from "@ethereumjs/rlp";
 
-import { proposal, rules, open } from "../execution-client.fixture.ts";
-import { readTransaction } from "../pool/admission.ts";
+import { attributes, rules, open } from "../execution-client.fixture.ts";
+import { readTransaction } from "../pool/validation.ts";
 import { withoutBlobs } from "../pool/blobs.ts";
 import { Rejection } from "../pool/rejection.ts";
 
@@ -15,7 +15,7 @@ test("lists within each other are decoded without copies", async (t) => {
   const copies = t.mock.method(Uint8Array.prototype, "slice");
   assert.throws(() => readTransaction(item, rules), Rejection);
   assert.throws(() => withoutBlobs(Buffer.concat([Buffer.of(3), item])), Rejection);
-  const verdict = executor.execute(item, chain.genesis, proposal(chain.genesis));
+  const verdict = executor.execute(item, chain.genesis, attributes(chain.genesis));
   assert.equal(copies.mock.callCount(), 0);
   assert.equal((await verdict).type, "invalid");
 });

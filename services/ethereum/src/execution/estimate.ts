@@ -17,7 +17,8 @@ export interface Measured {
   readonly reserve: bigint;
 }
 
-const TOLERANCE = 66n;
+/** The search ends when its range is below 1/66 of the upper bound, which is 1.5 %. */
+const TOLERANCE_DIVISOR = 66n;
 /**
  * The least reserve. SSTORE refuses to run on this much gas or less (EIP-2200). A call that transfers ether pays the same amount in advance for
  * its recipient, and gets back what that does not use.
@@ -62,7 +63,7 @@ export async function estimateGas(
     if (await succeeds(guess)) return guess;
     low = guess;
   }
-  while ((high - low) * TOLERANCE > high) {
+  while ((high - low) * TOLERANCE_DIVISOR > high) {
     // Bias the search towards the lower end, where most results lie: try at most twice the lower bound.
     const gas = bigIntMin((low + high) / 2n, low * 2n);
     if (await succeeds(gas)) high = gas;

@@ -5,7 +5,7 @@ import { createTx } from "@ethereumjs/tx";
 
 import { encodePayload } from "../chain/executor.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import { addresses, extend, keys, proposal, settings } from "../execution-client.fixture.ts";
+import { addresses, extend, keys, attributes, settings } from "../execution-client.fixture.ts";
 import { callMethods } from "../rpc/call-methods.ts";
 import { configMethod } from "../rpc/config-method.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
@@ -39,8 +39,11 @@ test("a chain changes to Osaka at its time, and keeps Prague for the blocks befo
     [prague, "invalid"],
   ] as const) {
     const { executor } = await ExecutionClient.open(new MemoryStore(), other);
-    assert.equal((await executor.execute(encodePayload(first), chain.genesis, proposal(chain.genesis))).type, "valid");
-    assert.equal((await executor.execute(encodePayload(second), first, proposal(first))).type, verdict);
+    assert.equal(
+      (await executor.execute(encodePayload(first), chain.genesis, attributes(chain.genesis))).type,
+      "valid",
+    );
+    assert.equal((await executor.execute(encodePayload(second), first, attributes(first))).type, verdict);
   }
 
   const restarted = await ExecutionClient.open(store, { ...prague, osakaTime });

@@ -48,7 +48,7 @@ async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
   return [executionGasUsed, exceptionError?.error, programCounter, stack.getStack(), content];
 }
 
-test("random programs end as in the library alone, also at their gas limit", async () => {
+test("random programs give the same results as in unmodified EthereumJS, also when they run out of gas", async () => {
   const options = { rules, isTraced: () => false, onProgress: () => undefined };
   const own = await createEVM({ common: rules, customOpcodes: instructionRuns(options) });
   const plain = await createEVM({ common: rules });

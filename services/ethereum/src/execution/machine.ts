@@ -61,7 +61,7 @@ interface Running {
 
 export class Machine {
   private readonly options: MachineOptions;
-  private readonly turns = new OneAtATime();
+  private readonly queue = new OneAtATime();
   private running: Running | undefined;
   private head: Hex = "0x";
   /** The gas that the running call had left when the clock was last read. */
@@ -81,7 +81,7 @@ export class Machine {
    * @param signal - Aborts the work with its reason, when the clock is next read.
    */
   run<T>(base: Base, work: (vm: VM) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    return this.turns.run(async () => {
+    return this.queue.run(async () => {
       signal?.throwIfAborted();
       this.signal = signal;
       try {

@@ -92,8 +92,8 @@ test("the estimate suffices for code that can tell its gas limit", async () => {
 });
 
 test("a plain call sees the same gas, prices and accounts as a transaction", async () => {
-  // The code reads the balances of the sender, itself, the coinbase, a precompile and a stranger. It then writes a slot,
-  // and returns the remaining gas and the gas price.
+  // The code reads the balances of the sender, itself, the coinbase, a precompile and an unrelated account. It then
+  // writes a slot, and returns the remaining gas and the gas price.
   const code = "0x33313031413160013160993160025f555a5f523a60205260405ff3";
   for (const data of [new Uint8Array(0), Uint8Array.of(0, 1, 0, 2)]) {
     const [message, run] = [

@@ -25,7 +25,7 @@ export interface Attack {
   /** Returns packets that the attacker repeats as fast as each validator reads them. It is called for each new head. */
   readonly flood?: (view: View) => readonly Packet[];
   /** The number of nodes without a key that send the same packets. */
-  readonly strangers?: number;
+  readonly unknownNodes?: number;
   /** Changes the payloads that the attacker proposes. */
   readonly payload?: (honest: Uint8Array, chainId: number) => Uint8Array;
   /** Whether the attacker votes on its own proposals, and hides both from the first of its peers. */
@@ -51,7 +51,7 @@ export const ATTACKS = {
       engine({ type: "blocks", blocks: [head], height: MILLION }),
       engine({ type: "wanted", height: MILLION }),
     ],
-    strangers: 1,
+    unknownNodes: 1,
   },
   "repeated-votes": {
     flood: (view) => {
@@ -73,9 +73,9 @@ export const ATTACKS = {
       const nodes = times(1024, (i) => String(i).padEnd(300, "x"));
       return [{ type: "gossip", message: { type: "shuffle", origin: "nobody", nodes, ttl: 5 } }];
     },
-    strangers: 2,
+    unknownNodes: 2,
   },
-  strangers: { flood: (view) => [...requests(view), proposal(view, 0, 15 * MIB)], strangers: 16 },
+  "unknown-nodes": { flood: (view) => [...requests(view), proposal(view, 0, 15 * MIB)], unknownNodes: 16 },
 } as const satisfies Readonly<Record<string, Attack>>;
 
 /** Transactions with valid signatures that no pool takes. They are signed only once, because that is slow. */

@@ -8,7 +8,7 @@
 
 import type { Socket } from "node:net";
 
-import { Allowances } from "@quorate/blockchain";
+import { RateLimiter } from "@quorate/blockchain";
 import { demand } from "@quorate/kernel";
 
 import type { Budget } from "./budget.ts";
@@ -38,7 +38,7 @@ export class Connection {
   hasReceived = false;
   /** The name under which this connection takes turns in its budget. */
   private readonly client: string;
-  private readonly gossip = new Allowances(GOSSIP_PER_SECOND);
+  private readonly gossip = new RateLimiter(GOSSIP_PER_SECOND);
   private receiver: Receiver;
   private chunks: Buffer[] = [];
   private receivedBytes = 0;
@@ -81,8 +81,8 @@ export class Connection {
   }
 
   /**
-   * Sends gossip, or drops it if there is too much. Strangers can provoke any amount of it. Without this limit, it would use
-   * up this node's budget at the other end, and this node's votes would wait behind it (links-B2).
+   * Sends gossip, or drops it if there is too much. Unknown nodes can provoke any amount of it. Without this limit, it
+   * would use up this node's budget at the other end, and this node's votes would wait behind it (links-B2).
    */
   sendGossip(kind: Gossip, encode: () => Uint8Array): void {
     const now = performance.now();

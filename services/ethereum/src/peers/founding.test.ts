@@ -26,7 +26,7 @@ function create(t: TestContext, options: Partial<FoundingOptions> = {}) {
   return { founding, dataDir, events };
 }
 
-test("the other founders cannot found a chain for a node whose own operator has not said so", (t) => {
+test("the other founders cannot found a chain for a node whose own operator has not run quorate init", (t) => {
   const { founding, dataDir, events } = create(t);
   for (const key of "bcdef") founding.onAnnounced(key);
   founding.poll();
@@ -37,7 +37,7 @@ test("the other founders cannot found a chain for a node whose own operator has 
   assert.deepEqual(events, ["announced", "agreed", "announced"]);
 });
 
-test("init has no effect until more than two thirds of the founders say the same", (t) => {
+test("quorate init has no effect until more than two thirds of the founders have run it", (t) => {
   const { founding, dataDir } = create(t);
   markFounder(dataDir);
   for (const key of ["b", "b", "c", "d", "admitted later"]) founding.onAnnounced(key);
@@ -48,13 +48,13 @@ test("init has no effect until more than two thirds of the founders say the same
   assert.ok(founding.isAgreed);
 });
 
-test("the mark of init ends with the first block", (t) => {
+test("the marker file of quorate init is deleted after the first block", (t) => {
   const { founding, dataDir, events } = create(t, { hasBlocks: () => true, founders: ["a"], hasPeers: false });
   markFounder(dataDir);
   assert.deepEqual([founding.poll(), isMarkedFounder(dataDir), events], [false, false, []]);
 });
 
-test("a single founder founds only without peers, and another key never does", (t) => {
+test("a single founder creates the chain only if it has no peers, and a node with another key never does", (t) => {
   const outcomes = [{ hasPeers: false }, { hasPeers: true }, { hasPeers: false, self: "b" }].map((options) => {
     const { founding, dataDir, events } = create(t, { founders: ["a"], ...options });
     markFounder(dataDir);

@@ -12,7 +12,7 @@
 import { isMarkedFounder, unmarkFounder } from "@quorate/host";
 
 export interface FoundingOptions {
-  /** The node's data directory, in which `quorate init` leaves its mark. */
+  /** The node's data directory, in which `quorate init` leaves its marker file. */
   readonly dataDir: string;
   /** The keys of the validators in the genesis block. */
   readonly founders: readonly string[];
@@ -33,7 +33,7 @@ export class Founding {
   isAgreed = false;
   private readonly options: FoundingOptions;
   /** The founders that have called the chain new. */
-  private readonly willing = new Set<string>();
+  private readonly agreeing = new Set<string>();
 
   constructor(options: FoundingOptions) {
     this.options = options;
@@ -41,12 +41,12 @@ export class Founding {
 
   /** Notes that a validator has called the chain new. */
   onAnnounced(key: string): void {
-    if (this.options.founders.includes(key)) this.willing.add(key);
+    if (this.options.founders.includes(key)) this.agreeing.add(key);
   }
 
   /**
-   * Looks for the operator's mark, and acts on it. Call this regularly. The mark stays until the first block, so that
-   * it also counts after a restart.
+   * Looks for the marker file of `quorate init`, and acts on it. Call this regularly. The file stays until the first
+   * block, so that it also counts after a restart.
    * @returns Whether further calls are needed.
    */
   poll(): boolean {
@@ -62,8 +62,8 @@ export class Founding {
       warn("quorate init has no effect, because the --peers may have the chain: a single founder starts without them");
     } else {
       announce();
-      this.willing.add(self);
-      const isNew = 3 * this.willing.size > 2 * founders.length || isMarkedFounder(dataDir, "all");
+      this.agreeing.add(self);
+      const isNew = 3 * this.agreeing.size > 2 * founders.length || isMarkedFounder(dataDir, "all");
       if (this.isAgreed || !isNew) return true;
       this.isAgreed = true;
       onAgreed();

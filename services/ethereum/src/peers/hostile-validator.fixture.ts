@@ -30,7 +30,10 @@ import { PeerLinks } from "./peer-links.ts";
 /** Apart from `attack` and `follower`, the fields have the meaning of the node's settings with the same names. */
 export interface Hostility {
   readonly attack: keyof typeof ATTACKS;
-  /** The `host:port` of a follower that accepts anybody. The strangers attack it, and also keep knocking at the validators. */
+  /**
+   * The `host:port` of a follower that accepts anybody. The unknown nodes attack it, and also keep dialling the
+   * validators.
+   */
   readonly follower: string;
   readonly dataDir: string;
   readonly validators: string;
@@ -72,7 +75,7 @@ async function startNode(): Promise<NetworkNode> {
         validators: plan.validators,
         key,
         peering: { listenAt: ANY_PORT, host: ANY_PORT.host, listed, acceptsFollowers: false, founding },
-        isNewcomer: false,
+        isJoining: false,
         origins: [],
         tls: undefined,
         version: "hostile",
@@ -118,7 +121,7 @@ function corrupt(chain: NetworkNode): void {
   };
 }
 
-async function startStranger(chain: string): Promise<PeerLinks> {
+async function startUnknownNode(chain: string): Promise<PeerLinks> {
   const links = new PeerLinks({
     chain,
     signer: undefined,
@@ -165,9 +168,9 @@ function flood(chain: NetworkNode, senders: readonly PeerLinks[], packetsOf: Non
 }
 
 const node = await startNode();
-const strangers = await Promise.all(
-  Array.from({ length: attack.strangers ?? 0 }, () => startStranger(node["genesis"])),
+const unknownNodes = await Promise.all(
+  Array.from({ length: attack.unknownNodes ?? 0 }, () => startUnknownNode(node["genesis"])),
 );
 await until("the attacker is connected", () => node.stats()["unlinkedValidators"] === 0, 120_000);
 console.log("attacking");
-if (attack.flood !== undefined) flood(node, [node["overlay"]["links"], ...strangers], attack.flood);
+if (attack.flood !== undefined) flood(node, [node["overlay"]["links"], ...unknownNodes], attack.flood);

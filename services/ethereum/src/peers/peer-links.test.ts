@@ -38,7 +38,7 @@ function framed(message: Uint8Array, length: number = message.length): Buffer {
 }
 
 /** Connects without a key, says that it listens at `address`, and waits for the answer. */
-async function stranger(t: TestContext, target: Linked, address: string = "", localAddress?: string) {
+async function unknownNode(t: TestContext, target: Linked, address: string = "", localAddress?: string) {
   const socket = net.connect({ ...parseAddress(target.address)!, ...(localAddress && { localAddress }) });
   const secure = tls.connect({ socket, rejectUnauthorized: false }).on("error", () => {});
   t.after(() => secure.destroy());
@@ -116,9 +116,9 @@ test("without followers, a node dials only its list", async (t) => {
   assert.deepEqual(a.received, []);
 });
 
-test("a stranger cannot take the address of a listed validator", async (t) => {
+test("an unknown node cannot take the address of a listed validator", async (t) => {
   const a = await startLinks(t, A, { listed: [{ key: B.address, address: "127.0.0.1:1" }], acceptsFollowers: true });
-  (await stranger(t, a, "127.0.0.1:1")).write(framed(Buffer.from("hello")));
+  (await unknownNode(t, a, "127.0.0.1:1")).write(framed(Buffer.from("hello")));
   assert.notEqual((await senderOf(a, "hello")).address, "127.0.0.1:1");
 });
 
@@ -132,7 +132,7 @@ test("a node is told why it is refused, and a listed key needs no --accept-follo
   assert.deepEqual(c.links.problems, new Map());
 });
 
-test("an expelled validator becomes a stranger, and an admitted one a validator, on the link that it has", async (t) => {
+test("an expelled validator becomes an unknown node, and an admitted one a validator, without a new connection", async (t) => {
   const open = await startLinks(t, A, { acceptsFollowers: true });
   const closed = await startLinks(t, C);
   const b = await startLinks(t, B, { listed: [open, closed] });
@@ -154,41 +154,41 @@ test("a key has only one accepted link", async (t) => {
   await until("the first is dropped", () => !isLinked(first, A));
 });
 
-test("strangers from one machine displace only each other", async (t) => {
-  const a = await startLinks(t, A, { acceptsFollowers: true, strangersMax: 3 });
+test("unknown nodes from one machine displace only each other", async (t) => {
+  const a = await startLinks(t, A, { acceptsFollowers: true, unknownMax: 3 });
   const b = await startLinks(t, B, { listed: [a] });
   await until("they are linked", () => isLinked(b, A));
-  const honest = await stranger(t, a, "", "127.0.0.2");
+  const honest = await unknownNode(t, a, "", "127.0.0.2");
   const flood: tls.TLSSocket[] = [];
-  for (let i = 0; i < 6; i++) flood.push(await stranger(t, a));
+  for (let i = 0; i < 6; i++) flood.push(await unknownNode(t, a));
   await until("the oldest are closed", () => flood.filter((socket) => socket.destroyed).length === 4);
   honest.write(framed(Buffer.from("follower")));
   b.send(a.address, "validator");
   await Promise.all([senderOf(a, "follower"), senderOf(a, "validator")]);
 });
 
-test("a validator is heard while strangers have used up their budget", async (t) => {
+test("a validator's messages are handled while unknown nodes have used up their budget", async (t) => {
   const heard: string[] = [];
   const a: Linked = await startLinks(t, A, {
     acceptsFollowers: true,
-    // A stranger's message counts as an hour of work.
-    onMessage: ({ validator = "stranger" }) => {
+    // An unknown node's message counts as an hour of work.
+    onMessage: ({ validator = "unknown" }) => {
       heard.push(validator);
-      if (validator === "stranger") a.links["strangers"].charge(3_600_000);
+      if (validator === "unknown") a.links["sharedBudget"].charge(3_600_000);
     },
   });
   const b = await startLinks(t, B, { listed: [a] });
   const message = framed(Buffer.from("flood"));
-  (await stranger(t, a)).write(Buffer.concat([message, message, message]));
+  (await unknownNode(t, a)).write(Buffer.concat([message, message, message]));
   await until("the first is heard", () => heard.length > 0);
   b.send(a.address, "vote");
   await until("the validator is heard", () => heard.includes(B.address));
-  assert.deepEqual(heard, ["stranger", B.address]);
+  assert.deepEqual(heard, ["unknown", B.address]);
 });
 
 test("a message that is too long closes its link before it has arrived", async (t) => {
   const a = await startLinks(t, A, { acceptsFollowers: true });
-  const socket = await stranger(t, a);
+  const socket = await unknownNode(t, a);
   socket.write(framed(new Uint8Array(), (16 << 20) + 1));
   await until("it is closed", () => socket.destroyed);
 });

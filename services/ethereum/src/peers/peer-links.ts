@@ -4,9 +4,10 @@
  * A validator is known by its key, and is named `validator:0x…`. A node with a key keeps a link to each peer whose key its
  * operator has listed, and accepts links from all validators. A link carries both directions, so one of two is enough.
  *
- * Every other node is a stranger, and is named by its `host:port`. A link to such a node is opened for the first message,
- * and closes when it falls silent. Strangers share a bounded number of links and one {@link Budget}, while each validator has
- * a budget of its own. A consortium's validator accepts no strangers, so there only its listed followers use the shared one.
+ * Every other node is an _unknown node_, and is named by its `host:port`. A link to such a node is opened for the first
+ * message, and closes when it falls silent. Unknown nodes share a bounded number of links and one {@link Budget}, while
+ * each validator has a budget of its own. A consortium's validator accepts no unknown nodes, so there only its listed
+ * followers use the shared one.
  */
 
 import { MalformedInput, type NodeId } from "@quorate/kernel";
@@ -21,7 +22,7 @@ import { type Credentials, type Link, PeerPort, type PeerPortOptions, remoteOf }
 /** The node from which a message has come. */
 export interface Sender {
   readonly address: NodeId;
-  /** Its key, if it has proved one and that key is a validator's. */
+  /** The sender's key, if it has proved one and that key is a validator's. */
   readonly validator: string | undefined;
 }
 
@@ -30,7 +31,7 @@ export interface LinkOptions extends Pick<PeerPortOptions, "chain" | "signer" | 
   /** Whether this node talks to nodes that are neither validators nor listed. */
   readonly acceptsFollowers: boolean;
   /** The number of links that those nodes share. Default: 256. */
-  readonly strangersMax?: number;
+  readonly unknownMax?: number;
   /**
    * Handles a message. The time that this takes is charged to the sender's budget.
    * @throws MalformedInput to close the connection.
@@ -51,12 +52,15 @@ const VALIDATOR = "validator:";
 /** The maximum size of a message, which is more than a batch of blocks needs. */
 const MESSAGE_BYTES = 16 << 20;
 /** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
-const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
-const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
-const STRANGERS_MAX = 256;
+const VALIDATOR_BUDGET = { share: 0.1, bytesPerSecond: 8 << 20 };
+const SHARED_BUDGET = { share: 0.25, bytesPerSecond: 8 << 20 };
+const UNKNOWN_MAX = 256;
 /** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
 const UNSENT_BYTES = 1 << 20;
-/** The memory for all strangers' incomplete and unsent messages. Beyond it, those that hold the most are disconnected. */
+/**
+ * The memory for all unknown nodes' incomplete and unsent messages. Beyond it, those that hold the most are
+ * disconnected.
+ */
 const HELD_BYTES = 32 << 20;
 /** At most this many addresses from other nodes are dialled at once, and each has at most this many waiting messages. */
 const WAITING_MAX = 64;
@@ -72,8 +76,11 @@ export function validatorName(key: string): NodeId {
 export class PeerLinks {
   /** The listed peers, without this node's own entry. */
   readonly listed: readonly ListedPeer[];
-  /** The addresses of the listed peers to which a link is kept open, because both sides have keys. Others are dialled on demand. */
-  readonly kept: readonly NodeId[];
+  /**
+   * The addresses of the listed peers to which a link is kept open (CometBFT's persistent peers), because both sides
+   * have keys. Others are dialled on demand.
+   */
+  readonly persistent: readonly NodeId[];
   private readonly options: LinkOptions;
   private readonly port: PeerPort;
   /** The open links, oldest first, each with the number of ticks for which it has been silent. */
@@ -86,8 +93,8 @@ export class PeerLinks {
   private readonly failures = new Map<NodeId, string>();
   /** The validators' budgets, by key. A budget outlives a link, so reconnecting gains nothing. */
   private validators: ReadonlyMap<string, Budget> = new Map();
-  private readonly strangers = new Budget(OF_STRANGERS);
-  /** It is undefined while the node neither makes nor accepts connections. */
+  private readonly sharedBudget = new Budget(SHARED_BUDGET);
+  /** The timer that calls `tick`. It is undefined while the node neither makes nor accepts connections. */
   private ticking: NodeJS.Timeout | undefined;
   /** The listed addresses from which a test has cut this node off. */
   private separated: readonly NodeId[] = [];
@@ -96,13 +103,13 @@ export class PeerLinks {
   constructor(options: LinkOptions) {
     this.options = options;
     this.listed = options.listed.filter(({ key }) => key === undefined || key !== options.signer?.address);
-    this.kept = this.listed.filter(({ key }) => options.signer && key).map(({ address }) => address);
+    this.persistent = this.listed.filter(({ key }) => options.signer && key).map(({ address }) => address);
     this.port = new PeerPort({
       ...options,
       refusalOf: (link) => this.refusalOf(link),
       onLink: (link) => this.add(link),
       // Only a new handshake shows whether a follower's certificate is still trusted.
-      onRenewed: () => this.destroy((link) => this.isStranger(link) && link.certifiedUntilMs < Infinity),
+      onRenewed: () => this.destroy((link) => this.isUnknown(link) && link.certifiedUntilMs < Infinity),
     });
   }
 
@@ -122,11 +129,11 @@ export class PeerLinks {
     return bound;
   }
 
-  /** Sets the keys that count as validators'. A former validator's links become a stranger's, or close. */
+  /** Sets the keys that count as validators'. A former validator's links become an unknown node's, or close. */
   setValidators(keys: readonly string[]): void {
     const former = this.validators;
     if (keys.length === former.size && keys.every((key) => former.has(key))) return;
-    this.validators = new Map(keys.map((key) => [key, former.get(key) ?? new Budget(OF_VALIDATOR)]));
+    this.validators = new Map(keys.map((key) => [key, former.get(key) ?? new Budget(VALIDATOR_BUDGET)]));
     for (const link of this.links.keys()) this.receiveFrom(link);
     this.closeUnwanted();
   }
@@ -205,13 +212,13 @@ export class PeerLinks {
   }
 
   private refusalOf(link: Credentials): Refusal | undefined {
-    if (!this.isStranger(link)) return undefined;
+    if (!this.isUnknown(link)) return undefined;
     if (!this.options.acceptsFollowers && !link.isDialled) return "followers";
     return link.certifiedUntilMs > Date.now() ? undefined : "certificate";
   }
 
   /** Whether a node has proved neither a validator's key nor a key that the operator has listed. */
-  private isStranger({ key }: Pick<Link, "key">): boolean {
+  private isUnknown({ key }: Pick<Link, "key">): boolean {
     return key === undefined || !(this.validators.has(key) || this.listed.some((peer) => peer.key === key));
   }
 
@@ -247,7 +254,7 @@ export class PeerLinks {
   private receiveFrom(link: Link): void {
     const { onMessage, onError, warnings } = this.options;
     const sender = this.senderOf(link);
-    const budget = this.validators.get(sender.validator ?? "") ?? this.strangers;
+    const budget = this.validators.get(sender.validator ?? "") ?? this.sharedBudget;
     link.connection.setReceiver({
       messageBytes: MESSAGE_BYTES,
       budget,
@@ -272,21 +279,21 @@ export class PeerLinks {
       if (signer !== undefined && key !== undefined) connection.send(new Uint8Array());
     }
     this.closeUnwanted();
-    for (const address of this.kept) if (!this.routes.has(address)) this.dial(address);
+    for (const address of this.persistent) if (!this.routes.has(address)) this.dial(address);
   }
 
-  /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */
+  /** Closes the links that are silent or no longer allowed, and those by which unknown nodes exceed their limits. */
   private closeUnwanted(): void {
     this.destroy((link) => this.links.get(link)! >= SILENT_TICKS || this.refusalOf(link) !== undefined);
     this.destroy(({ address }) => this.separated.includes(address));
-    const strangers = [...this.links.keys()].filter((link) => this.isStranger(link));
-    const { strangersMax = STRANGERS_MAX } = this.options;
-    if (strangers.length > strangersMax) {
+    const unknown = [...this.links.keys()].filter((link) => this.isUnknown(link));
+    const { unknownMax = UNKNOWN_MAX } = this.options;
+    if (unknown.length > unknownMax) {
       // Take the room from the machine with the most links, so that one attacker cannot keep other followers out.
       const counts = new Map<string, number>();
-      for (const { origin } of strangers) counts.set(origin, (counts.get(origin) ?? 0) + 1);
-      const crowded = strangers.toSorted((a, b) => counts.get(b.origin)! - counts.get(a.origin)!);
-      const excess = new Set(crowded.slice(0, strangers.length - strangersMax));
+      for (const { origin } of unknown) counts.set(origin, (counts.get(origin) ?? 0) + 1);
+      const crowded = unknown.toSorted((a, b) => counts.get(b.origin)! - counts.get(a.origin)!);
+      const excess = new Set(crowded.slice(0, unknown.length - unknownMax));
       this.destroy((link) => excess.has(link));
     }
     const others = [...this.links.keys()].filter((link) => this.senderOf(link).validator === undefined);
@@ -307,7 +314,10 @@ export class PeerLinks {
     if (this.links.delete(link)) this.route(link);
   }
 
-  /** For a key, the newest link wins. For an address, a link that this node has dialled wins over one that claims it. */
+  /**
+   * Chooses the link for each name. For a key, the newest link wins. For an address, a link that this node has dialled
+   * wins over one that claims it.
+   */
   private route(changed: Link): void {
     const routes = new Map<NodeId, Link>();
     for (const link of this.links.keys()) {

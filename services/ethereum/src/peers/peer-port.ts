@@ -2,7 +2,8 @@
  * Opens and accepts the TLS connections between the nodes of a chain, and runs the handshake on them.
  *
  * TLS never rejects a certificate here, so that no certificate authority can lock a validator out. A node without a
- * certificate makes one up. Whether a certificate is trusted only matters for followers, and the caller decides that.
+ * certificate creates a self-signed one. Whether a certificate is trusted only matters for followers, and the caller
+ * decides that.
  */
 
 import { randomUUID } from "node:crypto";
@@ -78,9 +79,12 @@ const HANDSHAKE_MS = 10_000;
 /** Accepting a connection is charged as this much work, which covers TLS. That allows about 20 handshakes a second. */
 const ACCEPT_MS = 3;
 const HANDSHAKES = { share: 0.1, bytesPerSecond: 1 << 20 };
-/** More than the followers that a node keeps, so that a new connection from their machine still finds room. */
+/**
+ * The most connections from one IP address. It exceeds the number of followers that a node keeps, so that a new
+ * connection from their machine still finds room.
+ */
 const CONNECTIONS_PER_ADDRESS = 1024;
-/** Nobody checks when the made-up certificate expires. */
+/** The expiry date of the self-signed certificate, which nobody checks. */
 const NEVER = new Date("9999-01-01");
 
 export class PeerPort {
@@ -116,7 +120,10 @@ export class PeerPort {
     });
   }
 
-  /** Call this before {@link dial}, because it also makes up the certificate if one is needed. @throws ListenError */
+  /**
+   * Call this before {@link dial}, because it also creates the self-signed certificate if one is needed. @throws
+   * ListenError
+   */
   async listen(address: Address): Promise<Address> {
     if (this.options.tls === undefined) {
       const { selfSigned } = await import("@quorate/net/x509");

@@ -51,7 +51,7 @@ test("with free gas, transactions go in their order of arrival, whatever gas the
   assert.deepEqual(pool.executable(0n), arrived);
 });
 
-test("with free gas, an account holds places for one block's gas, and gets new ones at the end of the line", async () => {
+test("with free gas, only one block's gas of an account's transactions is in line, and the rest join at the end", async () => {
   const genesis = { ...settings.genesis, baseFeePerGas: 0n };
   const client = await ExecutionClient.open(new MemoryStore(), { ...settings, genesis, freeGas: true });
   const { chain, pool } = client;

@@ -30,7 +30,7 @@ import {
   tipOf,
   underRules,
 } from "../execution/transactions.ts";
-import { checkAccount, checkTransaction } from "./admission.ts";
+import { checkAccount, checkTransaction } from "./validation.ts";
 import { type Authorization, authorizationsOf } from "./authorizations.ts";
 import { type Drop, EVICTED, REMOVED, replaced, UNPAYABLE } from "./drop.ts";
 import { Rejection } from "./rejection.ts";
@@ -76,9 +76,9 @@ const SLOT_BYTES = 4096;
 const [ITEM_BYTES, USUAL_ITEMS] = [160, 16];
 const LIMIT = 20_000;
 /** Percentage by which a replacement must raise its fees. */
-const RAISE = 10n;
+const PRICE_BUMP = 10n;
 /** A full pool evicts up to 1/20 of its capacity at a time. This is the divisor. */
-const DROPPED_AT_ONCE = 20;
+const EVICTION_DIVISOR = 20;
 /**
  * After each block, the pool checks the balances of the block's senders, and of this many further senders in rotation.
  */
@@ -167,7 +167,7 @@ export class TransactionPool {
     const queue = this.queues.get(sender.toString());
     const old = queue?.byNonce.get(tx.nonce);
     checkAccount(tx, account, (queue?.cost ?? 0n) - (old === undefined ? 0n : maximumCost(old)));
-    if (old !== undefined && !isRaise(old, tx)) {
+    if (old !== undefined && !isPriceBump(old, tx)) {
       throw new Rejection("replacement transaction underpriced");
     }
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
@@ -468,8 +468,8 @@ export class TransactionPool {
       const ranked = this.ranked(0n, ({ byNonce }) => {
         return [...byNonce.values()].toSorted((a, b) => (a.nonce < b.nonce ? -1 : 1));
       });
-      this.lowestRank = ranked.at(-Math.ceil(ranked.length / DROPPED_AT_ONCE))!.rank;
-      const left = this.limit - Math.max(slots, Math.ceil(this.limit / DROPPED_AT_ONCE));
+      this.lowestRank = ranked.at(-Math.ceil(ranked.length / EVICTION_DIVISOR))!.rank;
+      const left = this.limit - Math.max(slots, Math.ceil(this.limit / EVICTION_DIVISOR));
       // Evict from the end of the ranking. Each sender's transactions are ranked in nonce order, so this leaves no
       // nonce gaps.
       for (const each of ranked.toReversed()) {
@@ -513,7 +513,7 @@ function* consecutive({ next, byNonce }: Queue): Generator<TypedTransaction> {
   }
 }
 
-function isRaise(old: TypedTransaction, tx: TypedTransaction): boolean {
-  const raised = (fee: bigint): bigint => fee + (fee * RAISE + 99n) / 100n;
+function isPriceBump(old: TypedTransaction, tx: TypedTransaction): boolean {
+  const raised = (fee: bigint): bigint => fee + (fee * PRICE_BUMP + 99n) / 100n;
   return [feeCapOf, tipCapOf, blobFeeCapOf].every((feeOf) => feeOf(tx) >= raised(feeOf(old)));
 }

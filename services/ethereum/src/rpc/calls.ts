@@ -33,7 +33,7 @@ export function gasOf({ gas = CALL_GAS }: Message): bigint {
 }
 
 /** The RPC parameters that follow a call's message: the block, the state overrides, and the block overrides. */
-export type Context = readonly unknown[];
+export type CallParams = readonly unknown[];
 
 /**
  * The environment of a call. It sees the state after the block `executed`, and the header of `block`, which defaults to that
@@ -51,7 +51,7 @@ export interface CallContext {
 export async function onBlock<T>(
   client: ExecutionClient,
   message: Message,
-  context: Context,
+  context: CallParams,
   work: (vm: VM, block: Block, rules: Rules) => Promise<T>,
 ): Promise<T> {
   const executed = await stateBlock(client, context[0]);
@@ -63,7 +63,7 @@ export async function inContext<T>(
   client: ExecutionClient,
   message: Message,
   { executed, block = executed.block }: CallContext,
-  [, overrides, blockOverrides]: Context,
+  [, overrides, blockOverrides]: CallParams,
   work: (vm: VM, block: Block, rules: Rules) => Promise<T>,
 ): Promise<T> {
   const accounts = readOverrides(overrides);
@@ -95,7 +95,7 @@ export function asRpcError(error: unknown): unknown {
 export function runCall(
   client: ExecutionClient,
   message: Message,
-  context: Context,
+  context: CallParams,
   options: Pick<MessageRun, "reportAccessList"> = {},
 ): Promise<RunTxResult> {
   const gas = gasOf(message);

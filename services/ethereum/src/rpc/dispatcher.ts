@@ -20,11 +20,11 @@ export interface DispatcherOptions {
 
 /** The client that has sent a request. */
 export interface Caller {
-  /** Its IP address. */
+  /** The client's IP address. */
   readonly address?: string;
-  /** Is aborted when its connection has closed. */
+  /** A signal that aborts when the client's connection has closed. */
   readonly signal?: AbortSignal;
-  /** Extra methods that exist only on its connection. */
+  /** Extra methods that exist only on the client's connection. */
   readonly methods?: Methods;
 }
 

@@ -17,15 +17,15 @@ import type { Rules } from "../execution/rules.ts";
 import { beginBlock } from "../execution/system-contracts.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
-import { inContext, CALL_GAS, type Context, outputOf, type CallContext } from "./calls.ts";
+import { inContext, CALL_GAS, type CallParams, outputOf, type CallContext } from "./calls.ts";
 import { refused } from "./errors.ts";
 
 /**
  * Returns the gas limit that a transaction needs.
  * @throws RpcError if it fails with any gas limit.
  */
-export async function estimate(client: ExecutionClient, message: Message, context: Context): Promise<bigint> {
-  const [first, later] = await placesOf(client, message, context[0]);
+export async function estimate(client: ExecutionClient, message: Message, context: CallParams): Promise<bigint> {
+  const [first, later] = await contextsOf(client, message, context[0]);
   const { gas, execResult } = await estimateAt(client, message, first, context);
   if (execResult.exceptionError?.error === "out of gas") throw refused(`gas required exceeds allowance (${gas})`);
   outputOf(execResult);
@@ -38,7 +38,7 @@ export async function estimate(client: ExecutionClient, message: Message, contex
  * an earlier one. If the sender has other pending transactions, this one may land a block later, so both blocks are
  * returned.
  */
-async function placesOf(
+async function contextsOf(
   client: ExecutionClient,
   { from, nonce }: Message,
   reference: unknown,
@@ -61,17 +61,17 @@ async function placesOf(
   ];
 }
 
-/** Caches the block that is expected to follow a head. It stays the same as long as the proposal does. */
+/** Caches the block that is expected to follow a head. It stays the same as long as the expected attributes do. */
 const nextBlocks = new WeakMap<ExecutedBlock, { readonly key: string; readonly block: Block }>();
 
 function nextBlock(client: ExecutionClient): Block {
   const { head } = client.chain;
-  const proposal = client.proposal();
-  const rules = client.rules.at(proposal.timestamp);
-  const key = Object.values(proposal).join(" ");
+  const attributes = client.nextAttributes();
+  const rules = client.rules.at(attributes.timestamp);
+  const key = Object.values(attributes).join(" ");
   const known = nextBlocks.get(head);
   if (known?.key === key) return known.block;
-  const start = startOf(head, proposal, rules);
+  const start = startOf(head, attributes, rules);
   // Use the head block's base fee if it is lower than the next block's. Clients derive their fees from the head block,
   // and the estimate would fail if those did not cover the base fee.
   const baseFeePerGas = bigIntMin(start.baseFeePerGas, head.block.header.baseFeePerGas!);
@@ -81,7 +81,7 @@ function nextBlock(client: ExecutionClient): Block {
 }
 
 /** Returns the estimate, and the result with the most gas that is allowed. If that is a failure, `gas` is the allowed gas. */
-async function estimateAt(client: ExecutionClient, message: Message, place: CallContext, context: Context) {
+async function estimateAt(client: ExecutionClient, message: Message, place: CallContext, context: CallParams) {
   const rules = client.rules.at(place.executed.block.header.timestamp);
   // Each execution is a call with its own time limit, so that whatever `eth_call` can run can also be estimated.
   const call = <T>(work: (vm: VM, block: Block) => Promise<T>): Promise<T> => {

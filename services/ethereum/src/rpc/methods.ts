@@ -12,7 +12,7 @@ import { simulateMethod } from "../simulation/simulate-method.ts";
 import { sendMethods } from "./send-methods.ts";
 import { stateMethods } from "./state-methods.ts";
 import { traceMethods } from "./trace-methods.ts";
-import { inTurns } from "./turns.ts";
+import { scheduled } from "./call-scheduler.ts";
 
 export function rpcMethods(node: RpcNode, filters: Filters): Methods {
   const modules = { web3: "1.0", net: "1.0", eth: "1.0", txpool: "1.0", debug: "1.0" };
@@ -22,7 +22,7 @@ export function rpcMethods(node: RpcNode, filters: Filters): Methods {
     eth_accounts: () => [],
     ...chainMethods(node),
     ...stateMethods(node),
-    ...inTurns({ ...callMethods(node), ...simulateMethod(node), ...traceMethods(node) }),
+    ...scheduled({ ...callMethods(node), ...simulateMethod(node), ...traceMethods(node) }),
     ...feeMethods(node),
     ...sendMethods(node),
     ...logMethods(node, filters),

@@ -202,7 +202,7 @@ test("metrics count the calls by method and outcome, and unknown methods as one"
   assert.match(text, /quorate_ethereum_height 0\n/);
 });
 
-test("the rules of the chain can be compared", async (t) => {
+test("eth_config reports the chain's rules", async (t) => {
   const { url } = await startNode(t);
   const { current } = (await call(url, "eth_config")).result as {
     current: { chainId: string; blobSchedule: object; precompiles: Record<string, string> };

@@ -4,7 +4,7 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 
 import type { ExecutionClient } from "../execution-client.ts";
 import { feeCapOf, type Hex } from "../execution/transactions.ts";
-import { readTransaction } from "../pool/admission.ts";
+import { readTransaction } from "../pool/validation.ts";
 import { withoutBlobs } from "../pool/blobs.ts";
 import { refused, RpcError } from "./errors.ts";
 import { formatReceipt, formatTransaction, hex } from "./format.ts";

@@ -11,7 +11,7 @@ import { invalidParams, RpcError } from "../rpc/errors.ts";
 import { readMessage } from "../rpc/message-parameter.ts";
 import { type BlockOverrides, readBlockOverrides, readOverrides } from "../rpc/override-parameters.ts";
 import { list, optional, options } from "../rpc/parameters.ts";
-import { FAULTS } from "./faults.ts";
+import { ERROR_CODES } from "./error-codes.ts";
 
 export interface PlannedBlock {
   readonly number: bigint;
@@ -40,18 +40,18 @@ export function planBlocks(value: unknown, base: BlockHeader): readonly PlannedB
   for (const given of list(value, "blockStateCalls", CALLS)) {
     const block = options(given, "block", ["blockOverrides", "stateOverrides", "calls"]);
     const { number: wanted = number + 1n, ...header } = readBlockOverrides(block["blockOverrides"]);
-    if (wanted <= number) throw disorder(FAULTS.blockNumber, "block numbers", wanted, number);
-    if (wanted > base.number + BLOCKS) throw new RpcError(FAULTS.limit, "too many blocks");
+    if (wanted <= number) throw disorder(ERROR_CODES.blockNumber, "block numbers", wanted, number);
+    if (wanted > base.number + BLOCKS) throw new RpcError(ERROR_CODES.limit, "too many blocks");
     for (number++; number < wanted; number++) {
       timestamp += PERIOD_S;
       planned.push({ number, timestamp, header: {}, accounts: [], calls: [] });
     }
     const { timestamp: at = timestamp + PERIOD_S, ...rest } = header;
-    if (at <= timestamp) throw disorder(FAULTS.timestamp, "block timestamps", at, timestamp);
+    if (at <= timestamp) throw disorder(ERROR_CODES.timestamp, "block timestamps", at, timestamp);
     timestamp = at;
     const messages = optional(messageList, block["calls"], "calls") ?? [];
     calls += messages.length;
-    if (calls > CALLS) throw new RpcError(FAULTS.limit, "too many calls");
+    if (calls > CALLS) throw new RpcError(ERROR_CODES.limit, "too many calls");
     const accounts = readOverrides(block["stateOverrides"]);
     planned.push({ number, timestamp, header: rest, accounts, calls: messages });
   }

@@ -11,7 +11,7 @@ import { reverted } from "../rpc/errors.ts";
 import { formatBlock, formatLog, hex } from "../rpc/format.ts";
 import type { Methods, RpcNode } from "../rpc/method.ts";
 import { options, required } from "../rpc/parameters.ts";
-import { FAULTS } from "./faults.ts";
+import { ERROR_CODES } from "./error-codes.ts";
 import { planBlocks } from "./plan.ts";
 import { type SimulatedBlock, type SimulatedCall, Simulation } from "./simulation.ts";
 
@@ -80,7 +80,7 @@ function formatCalls({ executed, calls }: SimulatedBlock): readonly unknown[] {
 function errorOf({ result: { execResult } }: SimulatedCall): unknown {
   const { exceptionError, returnValue } = execResult;
   if (exceptionError?.error !== "revert") {
-    return { code: FAULTS.execution, message: exceptionError?.error };
+    return { code: ERROR_CODES.execution, message: exceptionError?.error };
   }
   const { code, message, data } = reverted(returnValue);
   return { code, message, data };

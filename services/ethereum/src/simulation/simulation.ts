@@ -16,7 +16,7 @@ import { applyOverrides, Precompiles } from "../execution/overrides.ts";
 import type { Rules } from "../execution/rules.ts";
 import { feeCapOf, maximumCost, withSender } from "../execution/transactions.ts";
 import { CODES, RpcError } from "../rpc/errors.ts";
-import { FAULTS } from "./faults.ts";
+import { ERROR_CODES } from "./error-codes.ts";
 import type { PlannedBlock } from "./plan.ts";
 import { TransferLogs } from "./transfers.ts";
 
@@ -93,7 +93,7 @@ export class Simulation {
     const wanted = message.gas ?? left;
     if (wanted > left) {
       const amounts = `remaining: ${left}, required: ${wanted}`;
-      throw new RpcError(FAULTS.blockGas, `block gas limit reached: ${amounts}`);
+      throw new RpcError(ERROR_CODES.blockGas, `block gas limit reached: ${amounts}`);
     }
     const gas = wanted < this.gasLeft ? wanted : this.gasLeft;
     const complete = { ...message, nonce: message.nonce ?? account.nonce };
@@ -134,20 +134,20 @@ function faultOf(
   if (validation && tx.nonce !== nonce) {
     const nonces = `${sender}, tx: ${tx.nonce} state: ${nonce}`;
     return tx.nonce < nonce
-      ? fault(FAULTS.nonceTooLow, `nonce too low: ${nonces}`)
-      : fault(FAULTS.nonceTooHigh, `nonce too high: ${nonces}`);
+      ? fault(ERROR_CODES.nonceTooLow, `nonce too low: ${nonces}`)
+      : fault(ERROR_CODES.nonceTooHigh, `nonce too high: ${nonces}`);
   }
   const cap = feeCapOf(tx);
   if ((validation || cap > 0n) && cap < baseFee) {
     const fees = `${sender}, maxFeePerGas: ${cap}, baseFee: ${baseFee}`;
-    return fault(FAULTS.baseFee, `max fee per gas less than block base fee: ${fees}`);
+    return fault(ERROR_CODES.baseFee, `max fee per gas less than block base fee: ${fees}`);
   }
   const cost = maximumCost(tx);
   if (balance < cost) {
     const amounts = `${sender} have ${balance} want ${cost}`;
-    return fault(FAULTS.funds, `insufficient funds for gas * price + value: ${amounts}`);
+    return fault(ERROR_CODES.funds, `insufficient funds for gas * price + value: ${amounts}`);
   }
   const minimum = tx.getMinimumGasLimit();
   if (tx.gasLimit >= minimum) return undefined;
-  return fault(FAULTS.intrinsicGas, `intrinsic gas too low: have ${tx.gasLimit}, want ${minimum}`);
+  return fault(ERROR_CODES.intrinsicGas, `intrinsic gas too low: have ${tx.gasLimit}, want ${minimum}`);
 }

@@ -42,7 +42,7 @@ export class OwnStake {
    * If this account is admitted and has a stake but no power, sends the empty deposit that activates it. That happens
    * if it was jailed for missing votes, or if it had deposited before the validators admitted it.
    */
-  async rejoin({ validators, admitted }: Pick<StakeState, "validators" | "admitted">): Promise<void> {
+  async unjail({ validators, admitted }: Pick<StakeState, "validators" | "admitted">): Promise<void> {
     const { client } = this.node;
     const address = this.address.toString();
     if (!admitted.includes(address) || validators.some((each) => each.address === address)) return;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Address } from "@ethereumjs/util";
 
 import { encodePayload } from "../chain/executor.ts";
-import { addresses, extend, genesis, keys, proposal, settings } from "../execution-client.fixture.ts";
+import { addresses, extend, genesis, keys, attributes, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { Filters } from "../rpc/filters.ts";
 import { rpcMethods } from "../rpc/methods.ts";
@@ -14,7 +14,7 @@ import { OwnStake } from "./own-stake.ts";
 
 const ETHER = 10n ** 18n;
 const FOUNDER = addresses[0]!.toString();
-const NEWCOMER = addresses[1]!;
+const CANDIDATE = addresses[1]!;
 
 const chainSettings = { ...settings, genesis: withStakes(genesis, [FOUNDER]) };
 
@@ -24,7 +24,7 @@ async function start() {
   const client = await ExecutionClient.open(store, chainSettings);
   const { chain, pool } = client;
   // Estimates must see the time of the chain, whose blocks are far in the past.
-  client.proposal = () => proposal(chain.head);
+  client.nextAttributes = () => attributes(chain.head);
   const stake = new OwnStake({ client, send: (tx) => pool.add(tx) }, keys[1]!);
   /** Adds a block with the pool's transactions. */
   const mine = async () => {
@@ -41,7 +41,7 @@ async function start() {
 
 test("deposits add up, and a stake stays locked after the exit", async () => {
   const { stake, mine, stakeOf } = await start();
-  const address = NEWCOMER.toString();
+  const address = CANDIDATE.toString();
   await assert.rejects(stake.change("deposit", 999n * ETHER), /at least 1000 ether/);
   await assert.rejects(stake.change("exit"), /no validator/);
   await stake.change("deposit", 1500n * ETHER);
@@ -52,7 +52,7 @@ test("deposits add up, and a stake stays locked after the exit", async () => {
   const exited = await mine();
   assert.deepEqual(powersIn(exited), [{ address, power: 0 }]);
   const releasedAt = exited.block.header.timestamp + 28n * 3600n;
-  assert.deepEqual(await stakeOf(NEWCOMER), [2000n, releasedAt]);
+  assert.deepEqual(await stakeOf(CANDIDATE), [2000n, releasedAt]);
   await assert.rejects(stake.change("withdraw"), /still locked/);
   await assert.rejects(stake.change("deposit", 1000n * ETHER), /has exited/);
 });
@@ -60,40 +60,40 @@ test("deposits add up, and a stake stays locked after the exit", async () => {
 test("a stake is released by time, even if the chain has made few blocks meanwhile", async () => {
   const { client, mine } = await start();
   const { chain, executor, pool } = client;
-  const [founder, newcomer] = keys.map((key) => new OwnStake({ client, send: (tx) => pool.add(tx) }, key));
-  await newcomer!.change("deposit", 1000n * ETHER);
+  const [founder, candidate] = keys.map((key) => new OwnStake({ client, send: (tx) => pool.add(tx) }, key));
+  await candidate!.change("deposit", 1000n * ETHER);
   await founder!.change("exit");
   const exited = await mine();
   const timestamp = Number(exited.block.header.timestamp) + 28 * 3600;
-  const later = await executor.build(exited, { ...proposal(exited), timestamp }, []);
+  const later = await executor.build(exited, { ...attributes(exited), timestamp }, []);
   await chain.add(later);
   await chain.adopt(later.hash);
   await founder!.change("withdraw");
   const holders = await stakesIn(client.stateAfter(await mine()));
   assert.deepEqual(
     holders.map(({ address }) => address),
-    [NEWCOMER.toString()],
+    [CANDIDATE.toString()],
   );
 });
 
 test("a jailed validator returns by itself, and one that is active, not admitted or has exited does nothing", async () => {
   const { client, stake, mine } = await start();
-  const address = NEWCOMER.toString();
+  const address = CANDIDATE.toString();
   const jailed = { validators: [], admitted: [address] };
-  await stake.rejoin(jailed);
+  await stake.unjail(jailed);
   assert.equal(client.pool.size, 0);
   await stake.change("deposit", 1000n * ETHER);
   await mine();
-  await stake.rejoin({ ...jailed, validators: [{ address, power: 1, priority: 0, missed: 0 }] });
-  await stake.rejoin({ ...jailed, admitted: [] });
+  await stake.unjail({ ...jailed, validators: [{ address, power: 1, priority: 0, missed: 0 }] });
+  await stake.unjail({ ...jailed, admitted: [] });
   assert.equal(client.pool.size, 0);
   // The second call must send nothing, because the first one's transaction is still in the pool.
-  for (let i = 0; i < 2; i++) await stake.rejoin(jailed);
+  for (let i = 0; i < 2; i++) await stake.unjail(jailed);
   assert.equal(client.pool.size, 1);
   assert.deepEqual(powersIn(await mine()), [{ address, power: 1000 }]);
   await stake.change("exit");
   await mine();
-  await stake.rejoin(jailed);
+  await stake.unjail(jailed);
   assert.equal(client.pool.size, 0);
 });
 
@@ -102,15 +102,15 @@ test("every node burns the stakes of the validators that a block proves guilty",
   await proposer.stake.change("deposit", 1000n * ETHER);
   const first = await proposer.mine();
   const { chain, executor } = proposer.client;
-  const expected = { ...proposal(first), offenders: [NEWCOMER.toString()] };
+  const expected = { ...attributes(first), offenders: [CANDIDATE.toString()] };
   const block = await executor.build(first, expected, []);
   await chain.add(block);
   await chain.adopt(block.hash);
-  assert.deepEqual(await proposer.stakeOf(NEWCOMER), [0n, 2n ** 256n - 1n]);
+  assert.deepEqual(await proposer.stakeOf(CANDIDATE), [0n, 2n ** 256n - 1n]);
   await assert.rejects(proposer.stake.change("deposit", 1000n * ETHER), /was punished/);
   const other = validator.client;
   const parent = other.chain.genesis;
-  const known = await other.executor.execute(encodePayload(first), parent, proposal(parent));
+  const known = await other.executor.execute(encodePayload(first), parent, attributes(parent));
   assert.ok(known.type === "valid");
   await other.chain.add(known.block);
   const payload = encodePayload(block);
@@ -128,9 +128,9 @@ test("a block is traced with the punishments at its start, also after a restart"
   const first = await mine();
   // This exit succeeds only if the validator still has its stake when the transaction runs.
   await stake.change("exit");
-  const offenders = [NEWCOMER.toString()];
+  const offenders = [CANDIDATE.toString()];
   const candidates = client.candidates();
-  const block = await client.executor.build(first, { ...proposal(first), offenders }, candidates);
+  const block = await client.executor.build(first, { ...attributes(first), offenders }, candidates);
   assert.deepEqual(
     block.receipts.map(({ succeeded }) => succeeded),
     [false],

@@ -8,7 +8,7 @@ import type { Hex } from "../execution/transactions.ts";
 import { BlockStore } from "./block-store.ts";
 import { MemoryStore } from "./memory-store.ts";
 
-test("few large blocks stay in memory", async () => {
+test("the block cache is limited by size, so it keeps only a few large blocks", async () => {
   const client = await open();
   const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };
   const data = new Uint8Array(100_000);

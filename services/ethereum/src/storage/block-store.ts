@@ -22,7 +22,7 @@ const NOTHING = new Uint8Array(0);
  * points to the oldest block whose state has not been pruned. On a node that started from a downloaded state, the
  * blocks after `lastExecuted` and up to `lastSkipped` have not been executed.
  */
-export type Mark = "head" | "safe" | "finalized" | "oldestState" | "lastExecuted" | "lastSkipped";
+export type Pointer = "head" | "safe" | "finalized" | "oldestState" | "lastExecuted" | "lastSkipped";
 
 export class BlockStore {
   private readonly store: Store;
@@ -65,8 +65,8 @@ export class BlockStore {
     return textOf(await this.store.get(`t${transaction}`));
   }
 
-  async marked(mark: Mark): Promise<Hex | undefined> {
-    return textOf(await this.store.get(`m${mark}`));
+  async pointerTarget(pointer: Pointer): Promise<Hex | undefined> {
+    return textOf(await this.store.get(`m${pointer}`));
   }
 
   /** Caches a block, and returns the store changes that persist it. */
@@ -77,8 +77,8 @@ export class BlockStore {
   }
 
   /** Returns the database change that sets a named pointer, such as `head`, to a block. */
-  marking(mark: Mark, hash: Hex): Change {
-    return [`m${mark}`, bytesOf(hash)];
+  pointing(pointer: Pointer, hash: Hex): Change {
+    return [`m${pointer}`, bytesOf(hash)];
   }
 
   /** Returns the change that indexes a canonical block which was not executed. */

@@ -29,13 +29,13 @@ export interface HistoryOptions {
  * The stored blocks that are not final yet, on whatever branch. Any of them may still become canonical without being
  * executed again, so their states must survive pruning. The list is stored with each block, so a restart does not lose it.
  */
-interface Undecided {
+interface Unfinalized {
   /** The list is complete only for the blocks above this height, so pruning waits until this height is final. */
   readonly above: number;
   readonly states: readonly (readonly [height: number, root: Hex])[];
 }
 
-const UNDECIDED = "mundecided";
+const UNFINALIZED = "mundecided";
 
 export class StateHistory {
   private readonly chain: Chain;
@@ -43,20 +43,20 @@ export class StateHistory {
   private readonly nodes: TrieNodes;
   private readonly blocks: number;
   private readonly onError: (error: unknown) => void;
-  private undecided: Undecided;
+  private unfinalized: Unfinalized;
   private running: Promise<unknown> | undefined;
   private isClosed = false;
   private readonly release: readonly (() => void)[];
 
-  private constructor(chain: Chain, store: Store, nodes: TrieNodes, options: HistoryOptions, undecided: Undecided) {
+  private constructor(chain: Chain, store: Store, nodes: TrieNodes, options: HistoryOptions, unfinalized: Unfinalized) {
     const { blocks, onError } = options;
     this.chain = chain;
     this.store = store;
     this.nodes = nodes;
     this.blocks = blocks;
     this.onError = onError;
-    this.undecided = undecided;
-    this.release = [chain.onAdded((block) => [this.noting(block)]), chain.onHead(() => this.onHead())];
+    this.unfinalized = unfinalized;
+    this.release = [chain.onAdded((block) => [this.recording(block)]), chain.onHead(() => this.onHead())];
   }
 
   /** Starts pruning. Without `options`, the node keeps all states, and the result is undefined. */
@@ -66,17 +66,17 @@ export class StateHistory {
     nodes: TrieNodes,
     options: HistoryOptions | undefined,
   ): Promise<StateHistory | undefined> {
-    const stored = await store.get(UNDECIDED);
+    const stored = await store.get(UNFINALIZED);
     if (options === undefined) {
       // Nobody keeps the list current now, so a later run must not rely on it.
-      if (stored !== undefined) await store.write([[UNDECIDED, undefined]]);
+      if (stored !== undefined) await store.write([[UNFINALIZED, undefined]]);
       return undefined;
     }
     // Without a list, the forks that an earlier run has stored are unknown, so wait until the chain has left them behind.
     const unknown = { above: numberOf(chain.head) + options.blocks, states: [] };
-    // The cast is safe because `noting` wrote these bytes.
-    const undecided = stored === undefined ? unknown : (JSON.parse(Buffer.from(stored).toString()) as Undecided);
-    return new StateHistory(chain, store, nodes, options, undecided);
+    // The cast is safe because `recording` wrote these bytes.
+    const unfinalized = stored === undefined ? unknown : (JSON.parse(Buffer.from(stored).toString()) as Unfinalized);
+    return new StateHistory(chain, store, nodes, options, unfinalized);
   }
 
   /** Stops pruning, and resolves once the store is no longer in use. */
@@ -86,18 +86,18 @@ export class StateHistory {
     await this.running;
   }
 
-  private noting(block: ExecutedBlock): Change {
-    const above = Math.max(this.undecided.above, numberOf(this.chain.finalized));
+  private recording(block: ExecutedBlock): Change {
+    const above = Math.max(this.unfinalized.above, numberOf(this.chain.finalized));
     const [height, root] = [numberOf(block), bytesToHex(block.stateRoot)];
-    const others = this.undecided.states.filter((each) => each[0] !== height || each[1] !== root);
-    this.undecided = { above, states: [...others, [height, root] as const].filter((each) => each[0] > above) };
-    return [UNDECIDED, Buffer.from(JSON.stringify(this.undecided))];
+    const others = this.unfinalized.states.filter((each) => each[0] !== height || each[1] !== root);
+    this.unfinalized = { above, states: [...others, [height, root] as const].filter((each) => each[0] > above) };
+    return [UNFINALIZED, Buffer.from(JSON.stringify(this.unfinalized))];
   }
 
   private onHead(): void {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
-    if (final < this.undecided.above || oldest < this.chain.historyFrom) return;
+    if (final < this.unfinalized.above || oldest < this.chain.historyFrom) return;
     // Each pruning pass has to traverse all states that are kept, which is expensive. So wait until `this.blocks` old
     // states have piled up, and delete them in one pass.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;
@@ -110,13 +110,13 @@ export class StateHistory {
     const { chain, store, nodes } = this;
     await chain.forgetStates(oldest);
     const roots: Uint8Array[] = [];
-    // Blocks leave the list of undecided ones as they become final. So follow the finalized block until no await is left
-    // between reading the last final block and reading that list.
+    // Blocks leave the list of unfinalized ones as they become final. So follow the finalized block until no await is
+    // left between reading the last final block and reading that list.
     for (let height = oldest; height <= numberOf(chain.finalized); height++) {
       if (this.isClosed) return;
       roots.push((await chain.at(height))!.stateRoot);
     }
-    roots.push(...this.undecided.states.map(([, root]) => hexToBytes(root)));
+    roots.push(...this.unfinalized.states.map(([, root]) => hexToBytes(root)));
     await pruneStates(store, nodes, roots, () => this.isClosed);
   }
 }

@@ -3,7 +3,7 @@
 /** The new value of a key; undefined deletes it. */
 export type Change = readonly [key: string, value: Uint8Array | undefined];
 
-/** At most `limit` keys, from `gte` on and before `lt`. The names are those of LevelDB's options. */
+/** A range of at most `limit` keys, from `gte` on and before `lt`. The names are those of LevelDB's options. */
 export interface KeyRange {
   readonly gte: string;
   readonly lt: string;

@@ -21,7 +21,7 @@ import type { Change, Store } from "../storage/store.ts";
 import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
 
 /** The settings without which no node can open the chain. They are saved because the backup may be all that is left. */
-export interface Founding {
+export interface GenesisSettings {
   /** The command-line flags that determine the genesis block. */
   readonly flags: string;
   /** The contents of the genesis file, or "" if the chain has none. */
@@ -35,7 +35,7 @@ interface Entry {
   readonly value: Uint8Array;
 }
 
-const FOUNDING = struct<Founding>({ flags: text, genesisFile: text, isByzantine: bool });
+const GENESIS_SETTINGS = struct<GenesisSettings>({ flags: text, genesisFile: text, isByzantine: bool });
 const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
 /**
  * The first byte of a piece, which says whether more pieces of the section follow. Both values are even, because the
@@ -54,12 +54,12 @@ export function chainDirectory(dataDir: string): string {
  * @param checkpoint - The entry that tells a restored node's engine where to continue.
  */
 export function backupPieces(
-  founding: Founding,
+  settings: GenesisSettings,
   entries: Entries,
   [key, value]: Change,
 ): AsyncIterableIterator<Uint8Array> {
   async function* generate(): AsyncGenerator<Uint8Array, void> {
-    yield* piecesOf(encode(FOUNDING, founding));
+    yield* piecesOf(encode(GENESIS_SETTINGS, settings));
     for (let batch = await entries.next(); batch.length > 0; batch = await entries.next()) {
       const kept = batch.filter((entry) => !entry.key.startsWith(GUARD_PREFIX));
       yield* piecesOf(encode(ENTRIES, kept));
@@ -88,21 +88,21 @@ export async function restore(
 ): Promise<string> {
   const directory = chainDirectory(dataDir);
   const store = await LevelStore.open(directory);
-  let founding: Founding | undefined;
+  let settings: GenesisSettings | undefined;
   let height: number;
   // Each restore gets a new name, because the same backup may have been restored before.
   const name = randomBytes(8).toString("hex");
   try {
     for await (const section of sectionsOf(pieces)) {
-      if (founding === undefined) founding = decode(FOUNDING, section);
+      if (settings === undefined) settings = decode(GENESIS_SETTINGS, section);
       else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
     }
     height = (await storedCheckpoint(store))!.block.height;
-    if (founding?.isByzantine === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
+    if (settings?.isByzantine === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
   } finally {
     await store.close();
   }
-  const { flags, genesisFile, isByzantine } = founding!;
+  const { flags, genesisFile, isByzantine } = settings!;
   const advice = [`The Ethereum chain continues with the same validator keys, and needs ${flags}.`];
   if (genesisFile !== "") {
     writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });

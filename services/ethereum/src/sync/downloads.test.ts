@@ -21,7 +21,7 @@ test("a request or an answer with too many items, or with a long key, is not dec
   }
 });
 
-test("a node that has used up its allowance waits for its answer, and others do not", async () => {
+test("a node that has exceeded its rate limit waits for its answer, and others do not", async () => {
   const execution = { client: await open(), store: new MemoryStore() };
   await execution.client.nodes.put("00", new Uint8Array(64 << 20));
   const answered: string[] = [];
@@ -54,7 +54,7 @@ test("only the node that was asked can answer a request", async () => {
   assert.deepEqual(await answer, []);
 });
 
-test("strangers share one allowance, and a request that would wait too long for it is dropped", async () => {
+test("unknown nodes share one rate limit, and a request that would wait too long for it is dropped", async () => {
   const execution = { client: await open(), store: new MemoryStore() };
   await execution.client.nodes.put("00", new Uint8Array(128 << 20));
   const answered: string[] = [];

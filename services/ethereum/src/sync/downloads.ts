@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
-import { Allowances, blockCodec, STRANGERS, withoutPayload } from "@quorate/blockchain";
+import { RateLimiter, blockCodec, UNKNOWN_NODES, withoutPayload } from "@quorate/blockchain";
 import {
   BoundedMap,
   bytes,
@@ -21,7 +21,7 @@ import {
   union,
 } from "@quorate/kernel";
 
-import type { OpenExecution } from "../consensus/consensus-link.ts";
+import type { OpenExecution } from "../consensus/consensus-adapter.ts";
 import { storedBlock } from "../consensus/engine-blocks.ts";
 
 /**
@@ -62,8 +62,11 @@ export const downloadCodec: Codec<DownloadMessage> = strict(MESSAGE, { items: AN
 const WAITS_MS = [500, 2000, 8000];
 /** A request that has not been read after this time is dropped, because its sender has given up. */
 const SERVE_MS = 10_000;
-/** A stranger's request is dropped if its own turn takes longer than this. That is enough for two of the largest blocks. */
-const TURN_MS = 3000;
+/**
+ * An unknown node's request is dropped if reading its answer takes longer than this. That is enough for two of the
+ * largest blocks.
+ */
+const READ_MS = 3000;
 const ADDRESSES_MAX = 1024;
 /** How many bytes one node may have read from the disk in a second. Each item counts as `ITEM_BYTES` more. */
 const READ_PER_SECOND = 8 << 20;
@@ -78,7 +81,7 @@ export function isFull(items: readonly Uint8Array[]): boolean {
 }
 
 export interface DownloadOptions {
-  /** Returns a stranger's IP address, because its name costs nothing. Returns undefined for a node that is no stranger. */
+  /** Returns an unknown node's IP address, because it could make up any name. Returns undefined for other nodes. */
   readonly originOf: (node: NodeId) => string | undefined;
   readonly send: (to: NodeId, message: DownloadMessage) => void;
   /** Returns this node's chain, or undefined while it has none to offer. */
@@ -92,10 +95,10 @@ export class Downloads {
   private readonly options: DownloadOptions;
   /** The nodes whose request is being read from disk. Each gets one answer at a time, which bounds the memory. */
   private readonly serving = new Set<NodeId>();
-  private readonly allowances = new Allowances(READ_PER_SECOND);
-  /** Strangers share one allowance. Their addresses take turns with it, and each address has its own line of requests. */
-  private readonly strangers = new OneAtATime();
-  private readonly lines = new BoundedMap<string, OneAtATime>(ADDRESSES_MAX);
+  private readonly limiter = new RateLimiter(READ_PER_SECOND);
+  /** Unknown nodes share one rate limit. Their IP addresses take turns, and each has its own queue of requests. */
+  private readonly unknownNodes = new OneAtATime();
+  private readonly queues = new BoundedMap<string, OneAtATime>(ADDRESSES_MAX);
   /**
    * The id of this node's latest request. It starts at the current time, so that a late answer to a request from before
    * a restart cannot match.
@@ -111,15 +114,15 @@ export class Downloads {
 
   /**
    * Sends a request and waits for its answer. Resolves to undefined if there is none.
-   * @param isPatient - Whether to wait long enough for a slow link. Otherwise a source that stalls costs little time.
+   * @param waitsLong - Whether to wait long enough for a slow link. Otherwise a source that stalls costs little time.
    */
   async ask(
     source: NodeId,
     wanted: Wanted,
-    isPatient: boolean,
+    waitsLong: boolean,
   ): Promise<readonly Uint8Array[] | "unready" | undefined> {
     const id = ++this.id;
-    for (const waitMs of isPatient ? WAITS_MS : WAITS_MS.slice(0, -1)) {
+    for (const waitMs of waitsLong ? WAITS_MS : WAITS_MS.slice(0, -1)) {
       if (this.isClosed) break;
       const answer = await new Promise<Answer | undefined>((end) => {
         const timer = setTimeout(() => end(undefined), waitMs);
@@ -160,14 +163,14 @@ export class Downloads {
     const origin = this.options.originOf(to);
     const endMs = performance.now() + SERVE_MS;
     if (origin === undefined) return this.read(to, execution, wanted, endMs);
-    const line = this.lines.get(origin) ?? new OneAtATime();
-    this.lines.set(origin, line);
-    const turn = () => this.read(STRANGERS, execution, wanted, Math.min(endMs, performance.now() + TURN_MS));
-    return line.run(() => this.strangers.run(turn));
+    const queue = this.queues.get(origin) ?? new OneAtATime();
+    this.queues.set(origin, queue);
+    const turn = () => this.read(UNKNOWN_NODES, execution, wanted, Math.min(endMs, performance.now() + READ_MS));
+    return queue.run(() => this.unknownNodes.run(turn));
   }
 
   private async read(
-    account: NodeId,
+    limitKey: NodeId,
     { client, store }: OpenExecution,
     wanted: Wanted,
     endMs: number,
@@ -176,7 +179,7 @@ export class Downloads {
     const count = wanted.type === "nodes" ? wanted.keys.length : wanted.count;
     for (let size = 0; items.length < count && size <= ANSWER_BYTES; size += items.at(-1)!.length) {
       // Wait before each item, because a short answer with headers can take many large blocks from the disk.
-      const waitMs = this.allowances.waitMs(performance.now(), account);
+      const waitMs = this.limiter.waitMs(performance.now(), limitKey);
       if (performance.now() + waitMs > endMs) return undefined;
       if (waitMs > 0) await pause(waitMs, undefined, { ref: false });
       const at = items.length;
@@ -185,7 +188,7 @@ export class Downloads {
         : storedBlock(store, wanted.from + at));
       if (found === undefined) break;
       const { length } = found instanceof Uint8Array ? found : found.payload;
-      this.allowances.spend(performance.now(), account, ITEM_BYTES + length);
+      this.limiter.spend(performance.now(), limitKey, ITEM_BYTES + length);
       if (found instanceof Uint8Array) items.push(found);
       else items.push(encode(blockCodec, wanted.type === "headers" ? withoutPayload(found) : found));
     }

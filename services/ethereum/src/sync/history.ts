@@ -8,7 +8,7 @@ import type { Header } from "@quorate/blockchain";
 import { invariant } from "@quorate/kernel";
 import { createAddressFromString } from "@ethereumjs/util";
 
-import { type OpenExecution, proposalOf } from "../consensus/consensus-link.ts";
+import { type OpenExecution, attributesOf } from "../consensus/consensus-adapter.ts";
 import { storedBlock } from "../consensus/engine-blocks.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 
@@ -30,9 +30,9 @@ export async function executeHistory(
   let parent = (await chain.at(first - 1))!;
   for (let height = first; height <= last && !signal.aborted; height++) {
     const block = (await storedBlock(store, height))!;
-    const chosen = proposalOf(block.parent, block.timestamp, createAddressFromString(block.proposer));
-    const proposal = { ...chosen, offenders: offendersOf(block) };
-    const verdict = await executor.execute(block.payload, parent, proposal);
+    const chosen = attributesOf(block.parent, block.timestamp, createAddressFromString(block.proposer));
+    const attributes = { ...chosen, offenders: offendersOf(block) };
+    const verdict = await executor.execute(block.payload, parent, attributes);
     invariant(verdict.type === "valid", `the final block ${height} is valid`);
     parent = verdict.block;
     await chain.addSkipped(parent, nodes);

@@ -68,7 +68,7 @@ async function assertSame(a: SteppedNode, b: SteppedNode, from: number, contract
 }
 
 for (const kind of KINDS) {
-  test(`by ${kind}, a new node that prunes executes only the latest blocks, and refuses questions about the others`, async (t) => {
+  test(`by ${kind}, a new node that prunes executes only the latest blocks, and refuses queries about the others`, async (t) => {
     const { node: source, contract } = await found(t, { kind });
     const executed = t.mock.method(Executor.prototype, "execute");
     const node = await start(t, { kind, signer: "other", sources: [source], prunes: true });
@@ -140,7 +140,7 @@ const LIES: readonly (readonly [string, Lie, RegExp])[] = [
   [
     "changes a block's payload",
     withBlock((block) => ({ ...block, payload: flipped(block.payload) })),
-    /block 7 breaks a rule: a header has the payload's hash/,
+    /block 7 breaks a rule: the payload must match its hash/,
   ],
   [
     "changes a payload together with its hash",

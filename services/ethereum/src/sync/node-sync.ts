@@ -3,11 +3,12 @@
  *
  * - A node that restarts, or that founds the chain, needs nothing.
  * - A restored node has a full store, but its engine has an empty log. The engine skips to the store's checkpoint.
- * - A newcomer (a new validator, a validator with a new disk, or a follower) downloads a recent state, and its engine skips to
- *   that. It then executes the earlier blocks in the background, unless it prunes. If it has a validator's key, it
- *   abstains until it cannot contradict what that key has signed on another disk.
+ * - A joining node (a new validator, a validator with a new disk, or a follower) downloads a recent state, and its
+ *   engine skips to that. It then executes the earlier blocks in the background, unless it prunes. If it has a
+ *   validator's key, it abstains until it cannot contradict what that key has signed on another disk.
  *
- * It also says whether the node may answer clients: only from a state that it has, and that no source has proven doubtful.
+ * It also says whether the node may answer clients: only from a state that it has, and against which no source has
+ * proven a conflicting history.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -27,12 +28,12 @@ import type { NodeId } from "@quorate/kernel";
 import type { ServiceNode } from "@quorate/host";
 
 import { numberOf } from "../chain/executed-block.ts";
-import type { ConsensusLink, OpenExecution } from "../consensus/consensus-link.ts";
+import type { ConsensusAdapter, OpenExecution } from "../consensus/consensus-adapter.ts";
 import { storedBlock, storedCheckpoint } from "../consensus/engine-blocks.ts";
 import type { TrustedBlock } from "../settings.ts";
 import { type DownloadMessage, type DownloadOptions, Downloads } from "./downloads.ts";
 import { executeHistory } from "./history.ts";
-import { Newcomer } from "./newcomer.ts";
+import { InitialSync } from "./initial-sync.ts";
 import { SigningGuard } from "./signing-guard.ts";
 import { executedHash } from "./state-sync.ts";
 
@@ -57,20 +58,20 @@ export interface NodeSyncOptions extends Pick<DownloadOptions, "originOf"> {
   /** A block that the operator knows to be in the true chain. */
   readonly trusted: TrustedBlock | undefined;
   readonly ask: (request: EngineRequest) => Promise<EngineResponse>;
-  readonly link: ConsensusLink;
+  readonly adapter: ConsensusAdapter;
   /** The address of this node's validator key, if its blocks are signed with one. */
   readonly address: string | undefined;
   /** Whether the chain may have run before this node had its disk. */
-  readonly isNewcomer: () => boolean;
+  readonly isJoining: () => boolean;
   /**
-   * A newcomer starts this many blocks behind its sources. That must be enough to make a block final. It also leaves some
-   * recent blocks for the node to execute, whose receipts clients need to estimate fees.
+   * A joining node starts this many blocks behind its sources. That must be enough to make a block final. It also
+   * leaves some recent blocks for the node to execute, whose receipts clients need to estimate fees.
    */
   readonly depth: number;
   readonly prunes: boolean;
   /**
    * The nodes from which this node downloads, whether or not they are up. The operator must have chosen them, because any
-   * of them that has an early validator set's keys can put a new node in doubt.
+   * of them that has an early validator set's keys can make a new node report a conflict and stop serving.
    */
   readonly sources: () => readonly NodeId[];
   readonly send: (to: NodeId, message: DownloadMessage) => void;
@@ -92,7 +93,7 @@ export class NodeSync {
   isReady = false;
   /** The hash that this node's chain has at the trusted block's height, if it is that long. */
   private hashAtTrusted: string | undefined;
-  private newcomer: Newcomer | undefined;
+  private initial: InitialSync | undefined;
   private isDownloading = false;
   private readonly options: NodeSyncOptions;
   private readonly stopping = new AbortController();
@@ -105,7 +106,7 @@ export class NodeSync {
     this.downloads = new Downloads({
       send: options.send,
       originOf: options.originOf,
-      offered: () => (this.isReady && !this.isMisled ? this.execution : undefined),
+      offered: () => (this.isReady && !this.contradictsTrusted ? this.execution : undefined),
       onError: (error) => this.fail(error),
     });
   }
@@ -117,14 +118,14 @@ export class NodeSync {
 
   /** While this node downloads the chain, the number of blocks that it has verified. */
   get downloaded(): number | undefined {
-    return this.isDownloading ? this.newcomer!.height : undefined;
+    return this.isDownloading ? this.initial!.height : undefined;
   }
 
   /** Why this node must not answer clients or give backups, or "" if it may. */
   get fault(): string {
     const { trusted } = this.options;
-    const conflict = this.newcomer?.conflict;
-    if (this.isMisled) {
+    const conflict = this.initial?.conflict;
+    if (this.contradictsTrusted) {
       return `this node's Ethereum block ${trusted!.height} is not that of --trusted-block: check the hash, and if it is right, start with an empty data directory`;
     }
     if (conflict !== undefined) {
@@ -136,11 +137,14 @@ export class NodeSync {
     return `this node's Ethereum chain has not yet reached --trusted-block ${trusted.height}`;
   }
 
-  private get isMisled(): boolean {
+  private get contradictsTrusted(): boolean {
     return this.hashAtTrusted !== undefined && this.hashAtTrusted !== this.options.trusted?.hash;
   }
 
-  /** Must resolve before the link handles the engine's outputs. The slow parts of the work continue in the background. */
+  /**
+   * Must resolve before the adapter handles the engine's outputs. The slow parts of the work continue in the
+   * background.
+   */
   async start(execution: OpenExecution): Promise<void> {
     const { address, node } = this.options;
     const { client, store } = execution;
@@ -151,7 +155,7 @@ export class NodeSync {
     const { engine, genesis, finalityDepth, depth, trusted, sources, onChange } = this.options;
     const { downloads, stopping } = this;
     const chain = { rules: engine.rules, genesis, finalityDepth, depth, trusted };
-    this.newcomer = await Newcomer.open({
+    this.initial = await InitialSync.open({
       ...chain,
       node,
       execution,
@@ -192,20 +196,20 @@ export class NodeSync {
   }
 
   private async run(execution: OpenExecution): Promise<void> {
-    const { engine, ask, isNewcomer, onReady, node } = this.options;
+    const { engine, ask, isJoining, onReady, node } = this.options;
     const { signal } = this.stopping;
     const isEmpty = engine.tree.isEmpty;
-    if (!isNewcomer()) await this.resumeSigning();
+    if (!isJoining()) await this.resumeSigning();
     if (this.isAbstaining && !signal.aborted) {
       node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
-    if (isNewcomer() && isEmpty && !(await this.download(execution))) return;
+    if (isJoining() && isEmpty && !(await this.download(execution))) return;
     if (signal.aborted) return;
     this.isReady = true;
     onReady();
     this.options.onChange();
-    const work = [this.newcomer!.witness(), this.fillHistory(execution)];
+    const work = [this.initial!.witness(), this.fillHistory(execution)];
     await Promise.all(work.map((each) => each.catch((error: unknown) => this.fail(error))));
   }
 
@@ -221,9 +225,9 @@ export class NodeSync {
   private async download({ client }: OpenExecution): Promise<boolean> {
     const { engine, node } = this.options;
     const { signal } = this.stopping;
-    if (this.isMisled) return false;
+    if (this.contradictsTrusted) return false;
     this.isDownloading = true;
-    const found = await this.newcomer!.download(() => !this.options.isNewcomer());
+    const found = await this.initial!.download(() => !this.options.isJoining());
     this.isDownloading = false;
     if (found === undefined) return false;
     const { checkpoint, blocks } = found;
@@ -238,7 +242,7 @@ export class NodeSync {
   /** Keeps track of the block that this node has at the trusted block's height. */
   private async watchTrusted({ client: { chain }, store }: OpenExecution, { height }: TrustedBlock): Promise<void> {
     // An interrupted download may have stored the block, although the chain is still empty.
-    const stored = height <= this.newcomer!.height ? await storedBlock(store, height) : undefined;
+    const stored = height <= this.initial!.height ? await storedBlock(store, height) : undefined;
     const downloaded = stored && executedHash(stored);
     const look = async (): Promise<void> => {
       this.hashAtTrusted = (await chain.hashAt(height)) ?? downloaded;
@@ -249,9 +253,9 @@ export class NodeSync {
   }
 
   private async skipTo(checkpoint: ChainCheckpoint, blocks: readonly Block[] = []): Promise<void> {
-    const { engine, link, ask } = this.options;
+    const { engine, adapter, ask } = this.options;
     if (!engine.tree.isEmpty) return;
-    link.firstHeight = checkpoint.block.height;
+    adapter.firstHeight = checkpoint.block.height;
     await ask({ type: "skip", checkpoint, blocks });
   }
 

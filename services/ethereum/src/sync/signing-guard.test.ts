@@ -23,7 +23,7 @@ test("a key that was admitted within the blocks that its node has skipped must w
   assert.equal(guard.isSafeAfter({ height: 90, timestamp: START + 1 }, true), false);
 });
 
-test("a release lasts, but only for the key that it was given to", async () => {
+test("the permission to sign survives a restart, but only for the key that received it", async () => {
   const store = new MemoryStore();
   await (await open(store)).release();
   assert.equal((await open(store)).isAbstaining, false);

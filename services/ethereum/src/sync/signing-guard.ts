@@ -56,7 +56,7 @@ export class SigningGuard {
     if (!isValidator) this.outsiderAfter = height;
     if (sinceMs === undefined) return true;
     // A key that was not yet a validator when this disk started has had nothing to sign. It must not wait any longer,
-    // because the chain may need its vote for the very first block after its admission.
+    // because the chain may need its vote for the very first block after it was admitted.
     if (wasOutsider && timestamp >= Math.floor(sinceMs / 1000)) return true;
     return timestamp * 1000 > sinceMs + CHAIN_DEFAULTS.maxAheadMs;
   }

@@ -15,8 +15,8 @@ import type { Block, Proven } from "@quorate/blockchain";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { HEADER_BYTES } from "../chain/executor.ts";
-import { type OpenExecution, randomAfter } from "../consensus/consensus-link.ts";
-import { checkpointing, placing, storing } from "../consensus/engine-blocks.ts";
+import { type OpenExecution, randomAfter } from "../consensus/consensus-adapter.ts";
+import { checkpointing, indexing, storing } from "../consensus/engine-blocks.ts";
 import { prefixLength } from "../execution/decoding.ts";
 import { keccak256 } from "../execution/hashing.ts";
 import type { Hex } from "../execution/transactions.ts";
@@ -52,8 +52,8 @@ export function payloadFault(block: Block, trusted: TrustedBlock | undefined): s
 /** Stores verified blocks that this node will not execute, and records that a download continues after the last. */
 export async function storeSkipped({ client, store }: OpenExecution, blocks: readonly Proven[]): Promise<void> {
   const changes = blocks.flatMap(({ hash, header: block }) => {
-    const executed = executedHash(block);
-    return [storing(hash, block, executed), placing(block.height, hash), client.chain.skipping(block.height, executed)];
+    const [executed, height] = [executedHash(block), block.height];
+    return [storing(hash, block, executed), indexing(height, hash), client.chain.skipping(height, executed)];
   });
   const { header: block, state } = blocks.at(-1)!;
   await store.write([...changes, checkpointing({ block, state, updates: [] })]);
@@ -69,7 +69,7 @@ export async function syncState(
   block: Block,
   ask: (keys: readonly string[]) => Promise<readonly Uint8Array[]>,
 ): Promise<void> {
-  const start = forgeable(() => withoutResults(block, execution));
+  const start = decodeUntrusted(() => withoutResults(block, execution));
   const { nodes, chain } = execution.client;
   const seen = new Set<string>();
   const open: Reference[] = [{ key: bytesToUnprefixedHex(start.stateRoot), kind: "accounts" }];
@@ -82,7 +82,7 @@ export async function syncState(
       // A stored node may come from an interrupted download, so its children must be visited too.
       const value = await nodes.peek(next.key);
       if (value === undefined) missing.push(next);
-      else open.push(...forgeable(() => referencesIn(value, next.kind)));
+      else open.push(...decodeUntrusted(() => referencesIn(value, next.kind)));
     }
     if (missing.length === 0) continue;
     const values = await ask(missing.map(({ key }) => key));
@@ -94,7 +94,7 @@ export async function syncState(
       if (bytesToUnprefixedHex(keccak256(value)) !== key.slice(-HASH_DIGITS)) {
         throw new SourceFailure("it has sent a part of the state that does not match its hash");
       }
-      open.push(...forgeable(() => referencesIn(value, kind)));
+      open.push(...decodeUntrusted(() => referencesIn(value, kind)));
       // Copy the value, because a view would keep the whole answer in the cache, with whatever the source has added.
       await nodes.put(key, new Uint8Array(value));
     }
@@ -107,7 +107,7 @@ export async function syncState(
  * Decodes something that matches its hash, but that the signers of a forged history may have made up.
  * @throws SourceFailure if it is malformed.
  */
-function forgeable<T>(decode: () => T): T {
+function decodeUntrusted<T>(decode: () => T): T {
   try {
     return decode();
   } catch (cause) {

@@ -13,7 +13,7 @@ import { until, within } from "@quorate/testkit/wait";
 import type { TypedTransaction } from "@ethereumjs/tx";
 
 import { numberOf } from "../chain/executed-block.ts";
-import { ConsensusLink } from "../consensus/consensus-link.ts";
+import { ConsensusAdapter } from "../consensus/consensus-adapter.ts";
 import { storedBlock } from "../consensus/engine-blocks.ts";
 import { type CreatedEngine, createEngine, type EngineKind } from "../consensus/engines.ts";
 import { addressOf, derivedKey, signerOf } from "../consensus/identity.ts";
@@ -25,16 +25,16 @@ import type { Store } from "../storage/store.ts";
 import type { DownloadMessage } from "./downloads.ts";
 import { NodeSync } from "./node-sync.ts";
 
-/** A newcomer starts this many blocks behind its source. */
+/** A joining node starts this many blocks behind its source. */
 export const DEPTH = 3;
 
 export interface SteppedOptions {
   readonly kind: EngineKind;
   /** The name from which the node's key is derived. Default: `founder`, which is the chain's only initial validator. */
   readonly signer?: string;
-  /** The nodes to download from, in order. A node with sources is a newcomer. */
+  /** The nodes to download from, in order. A node with sources is joining the chain. */
   readonly sources?: readonly SteppedNode[];
-  readonly isNewcomer?: () => boolean;
+  readonly isJoining?: () => boolean;
   readonly store?: Store;
   readonly prunes?: boolean;
   /** How many seconds after the genesis block the node starts. Default: 0. */
@@ -46,7 +46,7 @@ export class SteppedNode {
   readonly client: ExecutionClient;
   readonly store: Store;
   readonly engine: CreatedEngine["engine"];
-  readonly link: ConsensusLink;
+  readonly adapter: ConsensusAdapter;
   readonly sync: NodeSync;
   readonly warnings: string[] = [];
   /** Changes this node's answers to downloads. */
@@ -68,7 +68,7 @@ export class SteppedNode {
     const onFatal = (error: unknown): never => assert.fail(error as Error);
     [this.client, this.store, this.engine, this.known] = [client, store, engine, [...sources]];
     this.ctx = this.context();
-    this.link = new ConsensusLink({
+    this.adapter = new ConsensusAdapter({
       execution: new Promise((resolve) => (this.open = () => resolve({ client, store }))),
       genesis: genesisHash,
       ask: (request) => this.ask(request),
@@ -92,9 +92,9 @@ export class SteppedNode {
       finalityDepth: kind === "proof-of-authority" ? DEPTH : 0,
       trusted: options.trusted,
       ask: (request) => Promise.resolve(this.ask(request)),
-      link: this.link,
+      adapter: this.adapter,
       address: signer.address,
-      isNewcomer: options.isNewcomer ?? (() => sources.length > 0),
+      isJoining: options.isJoining ?? (() => sources.length > 0),
       depth: DEPTH,
       prunes,
       sources: () => sources.map((_source, at) => String(at)),
@@ -105,7 +105,7 @@ export class SteppedNode {
     });
   }
 
-  /** Starts a node. A newcomer then downloads in the background, until its `sync.isReady`. */
+  /** Starts a node. A joining node then downloads in the background, until its `sync.isReady`. */
   static async start(options: SteppedOptions): Promise<SteppedNode> {
     const { store = new MemoryStore() } = options;
     const node = new SteppedNode(options, await ExecutionClient.open(store, settings), store);
@@ -141,7 +141,7 @@ export class SteppedNode {
 
   async close(): Promise<void> {
     await this.sync.close();
-    await this.link.close();
+    await this.adapter.close();
   }
 
   private async nextHead(cause: () => void): Promise<void> {
@@ -157,7 +157,7 @@ export class SteppedNode {
   /** Waits until the node takes part in the chain, and has handled all of its engine's outputs. */
   private async settled(): Promise<void> {
     await until("the node is ready", () => this.sync.isReady);
-    await this.link.atHead(() => {});
+    await this.adapter.atHead(() => {});
   }
 
   private receive(from: SteppedNode, message: DownloadMessage): void {
@@ -171,7 +171,7 @@ export class SteppedNode {
     const reply = (_id: unknown, response: EngineResponse): void => void (this.response = response);
     const output = (value: EngineVocabulary["Output"]): void => {
       if (value.type === "head") this.sync.onHead(value.head);
-      this.link.onOutput(value);
+      this.adapter.onOutput(value);
     };
     const answers = { reply, replyEagerly: reply, output, outputEagerly: output };
     const timers = { setTimer: ignore, cancelTimer: ignore };

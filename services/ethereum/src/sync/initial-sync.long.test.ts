@@ -75,11 +75,11 @@ test("a source that pretends to have no blocks does not make a new node serve th
   assert.equal(node.height, 6);
 });
 
-test("a founder stops waiting for its sources once the chain is known to be new, and they cannot put it in doubt", async (t) => {
+test("a founder stops waiting for its sources once the chain is known to be new, and they cannot make it report a conflict", async (t) => {
   const other = await start(t);
   other.falsify = unready;
   let isFounded = false;
-  const node = await start(t, { sources: [other], isNewcomer: () => !isFounded });
+  const node = await start(t, { sources: [other], isJoining: () => !isFounded });
   await until("it has asked", () => node.warnings.join().includes("no chain to offer"));
   assert.match(node.sync.fault, /has no state/);
   isFounded = true;
@@ -93,7 +93,7 @@ test("a founder stops waiting also if it has downloaded a block that another fou
   await early.mine();
   absent.falsify = (message) => ({ ...message, id: message.id + 1000 });
   let isFounded = false;
-  const node = await start(t, { kind, signer: "other", sources: [early, absent], isNewcomer: () => !isFounded });
+  const node = await start(t, { kind, signer: "other", sources: [early, absent], isJoining: () => !isFounded });
   await until("it has verified that block", () => node.sync.downloaded === 1);
   isFounded = true;
   await until("it serves", () => node.sync.fault === "");

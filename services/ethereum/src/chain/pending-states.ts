@@ -20,9 +20,10 @@ interface Executed {
   readonly block: Promise<ExecutedBlock>;
 }
 
+/** The number of senders whose states are cached. */
 const SENDERS = 16;
 
-export class Predecessors {
+export class PendingStates {
   private readonly execute: Execute;
   private readonly bySender = new BoundedMap<string, Executed>(SENDERS);
 

@@ -5,16 +5,17 @@ import type { Address } from "../crypto.ts";
 import type { StakeState } from "../state.ts";
 import { isPunishable } from "./rules.ts";
 
-const MOST = 16;
+/** The most validators against which evidence is kept at one time. */
+const EVIDENCE_MAX = 16;
 
-export class EvidenceBook {
+export class EvidencePool {
   all: readonly Equivocation[] = [];
 
   /**
    * Stores evidence, and returns whether it was kept. One proof per validator is enough, so further ones are dropped.
    */
   add(equivocation: Equivocation): boolean {
-    if (this.has(equivocation.first.voter) || this.all.length >= MOST) return false;
+    if (this.has(equivocation.first.voter) || this.all.length >= EVIDENCE_MAX) return false;
     this.all = [...this.all, equivocation];
     return true;
   }

@@ -12,12 +12,12 @@ interface KnownProposal {
 
 interface Candidate {
   readonly block: Block;
-  /** The execution layer's verdict on the block; undefined until it has answered. */
+  /** Whether the execution layer has accepted the block; undefined until it has answered. */
   isValid: boolean | undefined;
   isAsked: boolean;
 }
 
-export class ProposalBook {
+export class HeightProposals {
   private readonly byRound: Map<number, KnownProposal> = new Map();
   private readonly candidates: Map<Hash, Candidate> = new Map();
   /** The rounds whose proposer has signed a block that breaks a rule. It gets no second try, as each check takes time. */
@@ -65,13 +65,13 @@ export class ProposalBook {
     return this.candidates.get(hash)?.block;
   }
 
-  /** The execution layer's verdict on a block; undefined until it has answered. */
+  /** Whether the execution layer has accepted a block; undefined until it has answered. */
   isValid(hash: Hash): boolean | undefined {
     return this.candidates.get(hash)?.isValid;
   }
 
   /** Records the execution layer's verdict on a block. */
-  judge(hash: Hash, isValid: boolean): void {
+  setValidity(hash: Hash, isValid: boolean): void {
     const candidate = this.candidates.get(hash);
     if (candidate !== undefined) candidate.isValid ??= isValid;
   }

@@ -13,7 +13,7 @@ import { hasCorrect } from "./validators.ts";
  */
 const VOTES_AHEAD = 8;
 
-export class VoteBook {
+export class HeightVoteSet {
   private readonly rounds: Map<number, Vote[]> = new Map();
 
   add(vote: Vote): void {

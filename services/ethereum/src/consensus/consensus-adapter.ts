@@ -10,12 +10,12 @@ import { invariant, OneAtATime, unreachable } from "@quorate/kernel";
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
-import { encodePayload, type Proposal } from "../chain/executor.ts";
+import { encodePayload, type BlockAttributes } from "../chain/executor.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { powersIn } from "../staking/contract.ts";
 import type { Change, Store } from "../storage/store.ts";
 import { BlockBuilder, type Build } from "./block-builder.ts";
-import { executedHashOf, placing, storedBlock, storedBlocks, storedHash, storing } from "./engine-blocks.ts";
+import { executedHashOf, indexing, storedBlock, storedBlocks, storedHash, storing } from "./engine-blocks.ts";
 import { type SlowOptions, SlowTransactions } from "./slow-transactions.ts";
 
 export interface OpenExecution {
@@ -23,7 +23,7 @@ export interface OpenExecution {
   readonly store: Store;
 }
 
-export interface LinkOptions extends SlowOptions {
+export interface AdapterOptions extends SlowOptions {
   /** Resolves once the chain's store is open. The engine's outputs are queued until then. */
   readonly execution: Promise<OpenExecution>;
   /** The genesis block's hash in the consensus engine. */
@@ -48,7 +48,7 @@ interface ValidBlock {
   readonly block: ExecutedBlock;
 }
 
-export class ConsensusLink {
+export class ConsensusAdapter {
   /**
    * Whether the consensus engine has reported a head block since this node started. Until then, the head is the one
    * that was read from disk.
@@ -62,8 +62,8 @@ export class ConsensusLink {
   firstHeight = 0;
   /** The engine's hash of the block that is the executed chain's head. */
   private head: Hash | undefined;
-  private readonly options: LinkOptions;
-  private readonly turns = new OneAtATime();
+  private readonly options: AdapterOptions;
+  private readonly outputs = new OneAtATime();
   /** Old blocks are read beside the other work, so that other nodes' requests cannot delay the next block. */
   private readonly reads = new OneAtATime();
   private readonly builder: BlockBuilder;
@@ -88,7 +88,7 @@ export class ConsensusLink {
   private unwatch: (() => void) | undefined;
   private refreshing: NodeJS.Timeout | undefined;
 
-  constructor(options: LinkOptions) {
+  constructor(options: AdapterOptions) {
     this.options = options;
     this.builder = new BlockBuilder({
       build: (wanted, signal) => this.build(wanted, signal),
@@ -104,8 +104,8 @@ export class ConsensusLink {
   }
 
   onOutput(output: EngineOutput): void {
-    if (output.type === "read") return this.inTurn(() => this.read(output), this.reads);
-    this.inTurn(async () => {
+    if (output.type === "read") return this.enqueue(() => this.read(output), this.reads);
+    this.enqueue(async () => {
       await this.handle(output);
       this.builder.resume();
     });
@@ -127,12 +127,12 @@ export class ConsensusLink {
    * publish a competing one.
    */
   onMined(header: Hash, nonce: number): void {
-    this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));
+    this.enqueue(() => this.options.ask({ type: "mined", header, nonce }));
   }
 
   /** Calls `read` with the engine's hash of the head, at a moment when the store has exactly the chain up to that head. */
   atHead<T>(read: (head: Hash | undefined) => T): Promise<T> {
-    return this.turns.run(async () => read(this.head ?? (await this.storedHead())));
+    return this.outputs.run(async () => read(this.head ?? (await this.storedHead())));
   }
 
   /** Reads the engine's hash of the head from the store, for a backup before the engine has reported a head. */
@@ -142,18 +142,18 @@ export class ConsensusLink {
     return height === 0 ? this.options.genesis : storedHash(store, height);
   }
 
-  /** Ignores all further engine outputs. Resolves once the link no longer uses the chain's store. */
+  /** Ignores all further engine outputs. Resolves once the adapter no longer uses the chain's store. */
   async close(): Promise<void> {
     this.isClosed = true;
     await this.reads.run(() => Promise.resolve());
-    return this.turns.run(() => {
+    return this.outputs.run(() => {
       this.unwatch?.();
       clearTimeout(this.refreshing);
       return this.builder.close();
     });
   }
 
-  private inTurn(work: () => Promise<void> | void, queue: OneAtATime = this.turns): void {
+  private enqueue(work: () => Promise<void> | void, queue: OneAtATime = this.outputs): void {
     const run = async (): Promise<void> => {
       if (!this.isClosed) await work();
     };
@@ -184,8 +184,8 @@ export class ConsensusLink {
     const slow = await this.slow;
     const base = await this.executed(parent);
     const coinbase = createAddressFromString(proposer);
-    const proposal = { ...proposalOf(parent, timestamp, coinbase), offenders };
-    return encodePayload(await slow.build(base, proposal, signal));
+    const attributes = { ...attributesOf(parent, timestamp, coinbase), offenders };
+    return encodePayload(await slow.build(base, attributes, signal));
   }
 
   private async mine(wanted: Extract<EngineOutput, { readonly type: "mine" }>): Promise<void> {
@@ -212,8 +212,8 @@ export class ConsensusLink {
     const proposer = addressOf(block.proposer);
     if (proposer === undefined) return ask({ type: "verdict", hash, isValid: false });
     const parent = await this.executed(block.parent);
-    const proposal = { ...proposalOf(block.parent, block.timestamp, proposer), offenders };
-    const verdict = await client.executor.execute(block.payload, parent, proposal, limitMs);
+    const attributes = { ...attributesOf(block.parent, block.timestamp, proposer), offenders };
+    const verdict = await client.executor.execute(block.payload, parent, attributes, limitMs);
     if (verdict.type === "late") return ask({ type: "late", hash });
     if (verdict.type === "invalid") {
       onInvalid(hash, verdict.reason);
@@ -232,8 +232,8 @@ export class ConsensusLink {
     const { chain } = client;
     const final = (await this.executed(finalized.hash)).hash;
     const first = head.height - added.length + 1;
-    const lost = removed.map((_hash, i) => placing(first + i, undefined));
-    const gained = added.map((hash, i) => placing(first + i, hash));
+    const lost = removed.map((_hash, i) => indexing(first + i, undefined));
+    const gained = added.map((hash, i) => indexing(first + i, hash));
     const executed = await this.executed(head.hash);
     const others = [...lost, ...gained, ...this.later];
     this.later = [];
@@ -269,7 +269,7 @@ export class ConsensusLink {
  * Checks that the stored chain was built on this genesis block of the consensus engine.
  * @throws ForeignChain if it was built on another.
  */
-export async function checkOrigin(store: Store, genesis: Hash): Promise<void> {
+export async function checkGenesis(store: Store, genesis: Hash): Promise<void> {
   const first = await storedBlock(store, 1);
   if (first !== undefined && first.parent !== genesis) throw new ForeignChain();
 }
@@ -287,10 +287,10 @@ function addressOf(proposer: string): Address | undefined {
 }
 
 /**
- * Builds the block properties that a proposer chooses. The block's random value is derived from the parent's hash, so
+ * Builds the block attributes that a proposer chooses. The block's random value is derived from the parent's hash, so
  * all nodes agree on it, but it is predictable.
  */
-export function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
+export function attributesOf(parent: Hash, timestamp: number, coinbase: Address): BlockAttributes {
   return { timestamp, coinbase, random: randomAfter(parent) };
 }
 

@@ -22,7 +22,7 @@ import type { ServiceNode } from "@quorate/host";
 import { decode, encode, list, MalformedInput, type NodeId, option, strict, struct, text, uint } from "@quorate/kernel";
 
 import { numberOf } from "../chain/executed-block.ts";
-import type { OpenExecution } from "../consensus/consensus-link.ts";
+import type { OpenExecution } from "../consensus/consensus-adapter.ts";
 import { storedBlock, storedBlocks, storedCheckpoint } from "../consensus/engine-blocks.ts";
 import { crypto } from "../consensus/identity.ts";
 import type { TrustedBlock } from "../settings.ts";
@@ -30,29 +30,35 @@ import { ANSWER_BYTES, ANSWER_ITEMS, type Downloads, SourceFailure } from "./dow
 import { GUARD_PREFIX } from "./signing-guard.ts";
 import { payloadFault, storeSkipped, syncState } from "./state-sync.ts";
 
-export interface NewcomerOptions extends Pick<DownloadConfig, "rules" | "genesis" | "finalityDepth" | "depth"> {
+export interface InitialSyncOptions extends Pick<DownloadConfig, "rules" | "genesis" | "finalityDepth" | "depth"> {
   readonly node: Pick<ServiceNode, "warnings" | "clock">;
   readonly execution: OpenExecution;
   readonly downloads: Downloads;
   readonly trusted: TrustedBlock | undefined;
   readonly sources: () => readonly NodeId[];
   readonly signal: AbortSignal;
-  /** Called when {@link Newcomer.conflict} may have changed. */
+  /** Called when {@link InitialSync.conflict} may have changed. */
   readonly onChange: () => void;
 }
 
 /** What the sources have said about a downloaded chain. It is stored, because a restart must not hide a conflict. */
-interface Testimony {
-  /** The sources that have had the same head as this node. They are not asked again, so they cannot recant later. */
+interface WitnessRecord {
+  /**
+   * The sources that have had the same head as this node. They are not asked again, so they cannot report another
+   * history later.
+   */
   readonly confirmed: readonly NodeId[];
   readonly conflict: Conflict | undefined;
 }
 
-const TESTIMONY = struct<Testimony>({
+const WITNESS_RECORD = struct<WitnessRecord>({
   confirmed: list(text),
   conflict: option(struct<Conflict>({ source: text, height: uint })),
 });
-/** The testimony's key in the store. Backups leave it out, because the operator who restores one vouches for it. */
+/**
+ * The key of the {@link WitnessRecord} in the store. Backups leave it out, because the operator who restores one
+ * vouches for it.
+ */
 const KEY = `${GUARD_PREFIX}testimony`;
 /** The blocks of one answer share the limits of one message. */
 const BLOCKS = strict(list(blockCodec), { ...MESSAGE_LIMITS, items: 4 * MESSAGE_LIMITS.items });
@@ -64,30 +70,30 @@ const SLOW_MS = 500;
 
 type Request = Extract<DownloadStep, { readonly type: "blocks" | "headers" }>;
 
-export class Newcomer {
-  private readonly options: NewcomerOptions;
+export class InitialSync {
+  private readonly options: InitialSyncOptions;
   private readonly chain: ChainDownload;
   /** Undefined on a node that has never begun a download. */
-  private testimony: Testimony | undefined;
+  private witnessed: WitnessRecord | undefined;
   /** Whether an attempt has failed, so that the sources may be slow rather than hostile. */
-  private isPatient = false;
+  private waitsLong = false;
   /** The sources that were slow with a batch. Each gives way only once, because all links may be slow. */
   private readonly slow = new Map<NodeId, "must give way" | "has given way">();
 
-  private constructor(options: NewcomerOptions, stored: ChainCheckpoint | undefined, testimony: Testimony | undefined) {
+  private constructor(options: InitialSyncOptions, stored: ChainCheckpoint | undefined, witnessed?: WitnessRecord) {
     const { rules, genesis, finalityDepth, depth, trusted } = options;
     const limits = { finalityDepth, depth, batchBlocks: ANSWER_ITEMS, batchBytes: ANSWER_BYTES };
     const trust = { trustedHeight: trusted?.height ?? 0, faultOf: (block: Block) => payloadFault(block, trusted) };
     const first = stored ?? { block: genesis, state: rules.initial(genesis) };
     this.options = options;
     this.chain = new ChainDownload({ crypto, rules, genesis, ...limits, ...trust }, first);
-    this.testimony = testimony;
+    this.witnessed = witnessed;
   }
 
-  static async open(options: NewcomerOptions): Promise<Newcomer> {
+  static async open(options: InitialSyncOptions): Promise<InitialSync> {
     const { store } = options.execution;
-    const testimony = await store.get(KEY);
-    return new Newcomer(options, await storedCheckpoint(store), testimony && decode(TESTIMONY, testimony));
+    const witnessed = await store.get(KEY);
+    return new InitialSync(options, await storedCheckpoint(store), witnessed && decode(WITNESS_RECORD, witnessed));
   }
 
   /** The number of blocks that the download has verified. */
@@ -97,7 +103,7 @@ export class Newcomer {
 
   /** A proven second history that the trusted block does not rule out. */
   get conflict(): Conflict | undefined {
-    const conflict = this.testimony?.conflict;
+    const conflict = this.witnessed?.conflict;
     return conflict !== undefined && conflict.height > (this.options.trusted?.height ?? 0) ? conflict : undefined;
   }
 
@@ -110,12 +116,12 @@ export class Newcomer {
     isFounded: () => boolean,
   ): Promise<{ checkpoint: ChainCheckpoint; blocks: readonly Block[] } | undefined> {
     const { sources, signal, node } = this.options;
-    if (this.testimony === undefined) await this.record({});
+    if (this.witnessed === undefined) await this.record({});
     for (; !signal.aborted && this.conflict === undefined; await pause(RETRY_MS)) {
       if (isFounded() && this.chain.checkpoint.block.height === 0) {
         // A founder takes part from the first block on, so no source has to confirm its chain or can put it in doubt.
         // If other founders have signed some blocks already, the engine fetches them again.
-        this.testimony = undefined;
+        this.witnessed = undefined;
         await this.options.execution.store.write([[KEY, undefined]]);
         return { checkpoint: this.chain.checkpoint, blocks: [] };
       }
@@ -127,7 +133,7 @@ export class Newcomer {
       if (outcome === "done" && (await this.downloadState(checkpoint.block.height, all))) {
         return { checkpoint, blocks: tail.splice(0).map(({ header }) => header) };
       }
-      this.isPatient = all.length > 0;
+      this.waitsLong = all.length > 0;
     }
     return undefined;
   }
@@ -138,10 +144,10 @@ export class Newcomer {
     // Each source is asked on its own, so that a slow one cannot delay what the others have to say.
     const asked = new Map<NodeId, Promise<void>>();
     const failures: unknown[] = [];
-    while (!signal.aborted && failures.length === 0 && this.testimony !== undefined && this.conflict === undefined) {
+    while (!signal.aborted && failures.length === 0 && this.witnessed !== undefined && this.conflict === undefined) {
       for (const source of sources()) {
-        if (asked.has(source) || this.testimony.confirmed.includes(source)) continue;
-        const asking = this.hear(source).catch((error: unknown) => void failures.push(error));
+        if (asked.has(source) || this.witnessed.confirmed.includes(source)) continue;
+        const asking = this.askWitness(source).catch((error: unknown) => void failures.push(error));
         asked.set(
           source,
           asking.finally(() => asked.delete(source)),
@@ -153,17 +159,17 @@ export class Newcomer {
     if (failures.length > 0) throw failures[0];
   }
 
-  private async hear(source: NodeId): Promise<void> {
+  private async askWitness(source: NodeId): Promise<void> {
     const head = numberOf(this.options.execution.client.chain.head);
     const outcome = await this.run(this.chain.witness(source, head), false);
-    if (outcome === "confirmed") await this.record({ confirmed: [...this.testimony!.confirmed, source] });
+    if (outcome === "confirmed") await this.record({ confirmed: [...this.witnessed!.confirmed, source] });
     else if (outcome !== "again") await this.record({ conflict: outcome });
   }
 
-  private async record(change: Partial<Testimony>): Promise<void> {
-    this.testimony = { confirmed: [], conflict: undefined, ...this.testimony, ...change };
+  private async record(change: Partial<WitnessRecord>): Promise<void> {
+    this.witnessed = { confirmed: [], conflict: undefined, ...this.witnessed, ...change };
     this.options.onChange();
-    await this.options.execution.store.write([[KEY, encode(TESTIMONY, this.testimony)]]);
+    await this.options.execution.store.write([[KEY, encode(WITNESS_RECORD, this.witnessed)]]);
   }
 
   /** Takes the state after a block from one source after another. Returns whether it is complete. */
@@ -179,8 +185,8 @@ export class Newcomer {
           // Ask the source that was quickest last time, so that one cannot hold this node with slow answers.
           [source] = [...tookMs].reduce((best, each) => (each[1] < best[1] ? each : best));
           const startMs = performance.now();
-          const values = await downloads.ask(source, { type: "nodes", keys }, this.isPatient);
-          if (typeof values !== "object") throw new SourceFailure(silenceOf(values));
+          const values = await downloads.ask(source, { type: "nodes", keys }, this.waitsLong);
+          if (typeof values !== "object") throw new SourceFailure(whyNoAnswer(values));
           tookMs.set(source, performance.now() - startMs);
           return values;
         });
@@ -217,10 +223,10 @@ export class Newcomer {
       return undefined;
     }
     const startMs = performance.now();
-    // Headers are small, so even a slow link needs no patience for them.
-    const items = await this.options.downloads.ask(source, wanted, this.isPatient && isBlocks);
+    // Headers are small, so even a slow link needs no longer timeout for them.
+    const items = await this.options.downloads.ask(source, wanted, this.waitsLong && isBlocks);
     if (typeof items !== "object") {
-      if (isAwaited) this.warn(source, silenceOf(items));
+      if (isAwaited) this.warn(source, whyNoAnswer(items));
       return items;
     }
     const isSlow = isBlocks && performance.now() - startMs > SLOW_MS;
@@ -240,6 +246,6 @@ export class Newcomer {
   }
 }
 
-function silenceOf(answer: "unready" | undefined): string {
+function whyNoAnswer(answer: "unready" | undefined): string {
   return answer === undefined ? "it does not answer" : "it has no chain to offer yet";
 }

@@ -14,10 +14,10 @@ import { totalPower } from "./validators.ts";
  * A validator has at most this many open ballots; a further one replaces its oldest. Every node hashes the ballots for
  * each block, so a faulty validator must not be able to pile them up.
  */
-export const BALLOTS_EACH = 16;
+export const BALLOTS_PER_VOTER = 16;
 
-/** Whether a vote asks for a change that is possible in this state. */
-export function counts({ admitted, expelled, validators }: StakeState, vote: SignerVote): boolean {
+/** Whether a vote asks for a change that is possible in this state. Only such votes are counted. */
+export function isPossible({ admitted, expelled, validators }: StakeState, vote: SignerVote): boolean {
   const { candidate } = vote;
   const hasAllPower = validators.every(({ address }) => address === candidate);
   return isUseful(admitted, vote) && !expelled.includes(candidate) && !hasAllPower;
@@ -26,23 +26,23 @@ export function counts({ admitted, expelled, validators }: StakeState, vote: Sig
 /** Returns the ballots after a block in which `voter` has cast this vote. */
 export function withVote(state: StakeState, voter: Address, vote: SignerVote): readonly Ballot[] {
   const { candidate, authorize } = vote;
-  const ballots = withBallot(state.ballots, { voter, candidate, authorize }, counts(state, vote));
+  const ballots = withBallot(state.ballots, { voter, candidate, authorize }, isPossible(state, vote));
   const own = ballots.filter((each) => each.voter === voter);
-  return own.length > BALLOTS_EACH ? ballots.filter((each) => each !== own[0]) : ballots;
+  return own.length > BALLOTS_PER_VOTER ? ballots.filter((each) => each !== own[0]) : ballots;
 }
 
 /**
  * Returns the first change for which validators with more than half of the power have voted. It looks at all ballots,
  * not only at the newest, because the departure of a validator can turn the remaining ballots into a majority.
  */
-export function decided(state: StakeState, ballots: readonly Ballot[]): SignerVote | undefined {
+export function decidedChange(state: StakeState, ballots: readonly Ballot[]): SignerVote | undefined {
   const powers = new Map(state.validators.map(({ address, power }) => [address, power]));
   const total = totalPower(state.validators);
   const support = new Map<Address, number>();
   return ballots.find((ballot) => {
     const sum = (support.get(ballot.candidate) ?? 0) + (powers.get(ballot.voter) ?? 0);
     support.set(ballot.candidate, sum);
-    return 2 * sum > total && counts(state, ballot);
+    return 2 * sum > total && isPossible(state, ballot);
   });
 }
 
@@ -51,7 +51,7 @@ export function decided(state: StakeState, ballots: readonly Ballot[]): SignerVo
  * power stops growing at the point where the others would no longer form a quorum without it. So one deposit cannot
  * make the chain depend on one node (stake-R6).
  */
-export function granted(
+export function grantedPowers(
   validators: readonly Validator[],
   admitted: readonly Address[],
   stakes: readonly Validator[],

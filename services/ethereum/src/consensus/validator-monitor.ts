@@ -9,17 +9,17 @@ import { invariant } from "@quorate/kernel";
 import { SampledMetrics } from "@quorate/net/metrics";
 
 import { numberOf } from "../chain/executed-block.ts";
-import type { OpenExecution } from "./consensus-link.ts";
+import type { OpenExecution } from "./consensus-adapter.ts";
 import type { Schedule } from "./schedule.ts";
-import { type Turns, ValidatorHistory } from "./validator-history.ts";
+import { type ProposerStats, ValidatorHistory } from "./validator-history.ts";
 
-export interface OversightOptions extends OpenExecution {
+export interface MonitorOptions extends OpenExecution {
   readonly node: Pick<ServiceNode, "logger" | "metrics">;
   readonly engine: Pick<ProofOfStake, "equivocations" | "rules" | "state">;
   readonly genesis: Block;
   readonly schedule: Schedule;
   /** Returns the digests of the connected peers' schedules, by their validator keys or else their addresses. */
-  readonly claims: () => ReadonlyMap<string, string>;
+  readonly digests: () => ReadonlyMap<string, string>;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -35,8 +35,8 @@ export interface DoubleVote extends Equivocation {
   readonly chain: string;
 }
 
-export interface Conduct {
-  readonly turns: Readonly<Record<string, Turns>>;
+export interface ValidatorReport {
+  readonly turns: Readonly<Record<string, ProposerStats>>;
   readonly openVotes: readonly OpenVote[];
   readonly doubleVotes: readonly DoubleVote[];
   /** The connected peers whose genesis files schedule other changes than this node's. */
@@ -46,9 +46,9 @@ export interface Conduct {
 const DOUBLE_VOTES = "mdouble-votes";
 const ADDRESS = /^0x[0-9a-f]{40}$/;
 
-export class Oversight {
+export class ValidatorMonitor {
   readonly history: ValidatorHistory;
-  private readonly options: OversightOptions;
+  private readonly options: MonitorOptions;
   private readonly rules: StakeRules;
   private readonly metrics: SampledMetrics;
   /** The first double vote that this node has seen of each validator. One is proof enough, and bounds the list. */
@@ -57,7 +57,7 @@ export class Oversight {
   private readonly release: () => void;
 
   private constructor(
-    options: OversightOptions,
+    options: MonitorOptions,
     rules: StakeRules,
     history: ValidatorHistory,
     doubleVotes: readonly DoubleVote[],
@@ -74,14 +74,14 @@ export class Oversight {
     extend();
   }
 
-  static async open(options: OversightOptions): Promise<Oversight> {
+  static async open(options: MonitorOptions): Promise<ValidatorMonitor> {
     const { store, engine, genesis } = options;
     const { rules } = engine;
     invariant(rules instanceof StakeRules, "Byzantine consensus follows the rules of stakes");
     const history = await ValidatorHistory.open(store, rules, rules.initial(genesis));
     const stored = await store.get(DOUBLE_VOTES);
     // The cast is safe because `onDoubleVote` wrote these bytes.
-    return new Oversight(
+    return new ValidatorMonitor(
       options,
       rules,
       history,
@@ -105,14 +105,14 @@ export class Oversight {
   }
 
   get differing(): readonly string[] {
-    const { claims, schedule } = this.options;
-    return [...claims()].flatMap(([peer, digest]) => (digest === schedule.digest ? [] : [peer]));
+    const { digests, schedule } = this.options;
+    return [...digests()].flatMap(([peer, digest]) => (digest === schedule.digest ? [] : [peer]));
   }
 
-  get conduct(): Conduct {
+  get report(): ValidatorReport {
     const { openVotes, doubleVotes, differing } = this;
     const { admitted, expelled } = this.options.engine.state;
-    const turns = Object.fromEntries([...admitted, ...expelled].map((key) => [key, this.history.turnsOf(key)]));
+    const turns = Object.fromEntries([...admitted, ...expelled].map((key) => [key, this.history.statsOf(key)]));
     return { turns, openVotes, doubleVotes, differing };
   }
 
@@ -122,7 +122,7 @@ export class Oversight {
     for (const evidence of engine.equivocations) {
       const { voter, height } = evidence.first;
       if (this.doubleVotes.some(({ first }) => first.voter === voter)) continue;
-      this.doubleVotes = [...this.doubleVotes, { ...evidence, chain: this.rules.chainAt(height) }];
+      this.doubleVotes = [...this.doubleVotes, { ...evidence, chain: this.rules.chainNameAt(height) }];
       node.logger.warn(`${voter} has voted twice on block ${height}: quorate chain validators --json has the proof`);
       const bytes = Buffer.from(JSON.stringify(this.doubleVotes));
       this.saving = this.saving.then(() => store.write([[DOUBLE_VOTES, bytes]])).catch(onFatal);
@@ -143,7 +143,7 @@ export class Oversight {
       "quorate_ethereum_missed_rounds_total",
       "Rounds that ended without a block, by the validator whose turn it was to propose",
       (report) =>
-        this.validators.forEach((validator) => report(history.turnsOf(validator).missedRounds, { validator })),
+        this.validators.forEach((validator) => report(history.statsOf(validator).missedRounds, { validator })),
       ["validator"],
     );
     metrics.gauge(

@@ -1,20 +1,20 @@
 /**
- * Limits the work that each node can demand, such as the bytes that it is sent (a leaky bucket). A request of a few
- * bytes can ask for megabytes, so without a limit one node could keep this one busy.
+ * A rate limiter (a leaky bucket) for the work that each node can demand, such as the bytes that it is sent. A request
+ * of a few bytes can ask for megabytes, so without a limit one node could keep this one busy.
  */
 
 import { BoundedMap, type NodeId } from "@quorate/kernel";
 
 const NODES_MAX = 1_024;
-/** A node that has demanded nothing for a while may use the allowance of this much time at once. */
+/** The size of a burst: a node that has been idle may demand the work of this many milliseconds at once. */
 const BURST_MS = 2_000;
 
-/** The name under which nodes that are neither peers nor neighbours share one allowance, because names cost nothing. */
-export const STRANGERS: NodeId = "";
+/** The key under which all unknown nodes share one rate limit, because an attacker can make up any number of names. */
+export const UNKNOWN_NODES: NodeId = "";
 
-export class Allowances {
+export class RateLimiter {
   private readonly perSecond: number;
-  /** For each node, the time until which it has used up its allowance. */
+  /** For each node, the time at which it may demand more. */
   private readonly usedUntil: BoundedMap<NodeId, number> = new BoundedMap(NODES_MAX);
 
   constructor(perSecond: number) {

@@ -5,10 +5,10 @@ import { setImmediate as settled } from "node:timers/promises";
 import { open } from "../execution-client.fixture.ts";
 import { Filters } from "./filters.ts";
 import { rpcMethods } from "./methods.ts";
-import { Turns } from "./turns.ts";
+import { CallScheduler } from "./call-scheduler.ts";
 
 test("a client with many calls leaves room for others, and they take turns", async () => {
-  const turns = new Turns({ atOnce: 3, ofOne: 2 });
+  const turns = new CallScheduler({ totalMax: 3, perClientMax: 2 });
   const begun: string[] = [];
   const ends: (() => void)[] = [];
   const calls = ["a", "a", "a", "a", "b", "b"].map((client) => {

@@ -1,5 +1,5 @@
 /** Error codes of eth_simulateV1, by the specification of Ethereum's execution APIs. */
-export const FAULTS = {
+export const ERROR_CODES = {
   execution: -32_015,
   nonceTooLow: -38_010,
   nonceTooHigh: -38_011,

@@ -5,11 +5,11 @@
 
 import type { Method, Methods } from "./method.ts";
 
-export interface TurnsOptions {
+export interface SchedulerOptions {
   /** Maximum number of concurrent calls from all clients together. */
-  readonly atOnce: number;
+  readonly totalMax: number;
   /** Maximum number of concurrent calls from a single client. */
-  readonly ofOne: number;
+  readonly perClientMax: number;
 }
 
 interface Client {
@@ -17,15 +17,15 @@ interface Client {
   readonly waiting: (() => void)[];
 }
 
-const DEFAULTS: TurnsOptions = { atOnce: 16, ofOne: 8 };
+const DEFAULTS: SchedulerOptions = { totalMax: 16, perClientMax: 8 };
 
-export class Turns {
-  private readonly options: TurnsOptions;
+export class CallScheduler {
+  private readonly options: SchedulerOptions;
   private running = 0;
   /** The clients that have waiting or running calls, in round-robin order. The one whose turn is next comes first. */
   private readonly clients = new Map<string, Client>();
 
-  constructor(options: TurnsOptions = DEFAULTS) {
+  constructor(options: SchedulerOptions = DEFAULTS) {
     this.options = options;
   }
 
@@ -47,11 +47,11 @@ export class Turns {
   }
 
   private begin(): void {
-    const { atOnce, ofOne } = this.options;
+    const { totalMax, perClientMax } = this.options;
     // A client that starts a call moves to the end of the map, where this same loop will visit it again.
     for (const [name, client] of this.clients) {
-      if (this.running >= atOnce) return;
-      const start = client.running < ofOne ? client.waiting.shift() : undefined;
+      if (this.running >= totalMax) return;
+      const start = client.running < perClientMax ? client.waiting.shift() : undefined;
       if (start === undefined) continue;
       this.clients.delete(name);
       this.clients.set(name, client);
@@ -62,10 +62,10 @@ export class Turns {
   }
 }
 
-/** Wraps methods so that their calls are scheduled by `turns`. */
-export function inTurns(methods: Methods, turns: Turns = new Turns()): Methods {
+/** Wraps methods so that their calls are scheduled by `scheduler`. */
+export function scheduled(methods: Methods, scheduler: CallScheduler = new CallScheduler()): Methods {
   const all = Object.entries(methods).map(([name, method]): [string, Method] => {
-    return [name, (params, client = "") => turns.run(client, async () => method(params))];
+    return [name, (params, client = "") => scheduler.run(client, async () => method(params))];
   });
   return Object.fromEntries(all);
 }

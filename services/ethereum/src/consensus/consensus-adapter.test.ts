@@ -7,16 +7,16 @@ import { until, within } from "@quorate/testkit/wait";
 import { addresses, genesis, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
-import { checkOrigin, ConsensusLink } from "./consensus-link.ts";
+import { checkGenesis, ConsensusAdapter } from "./consensus-adapter.ts";
 import { storedBlock } from "./engine-blocks.ts";
 
-/** Starts a `ConsensusLink` for which the test plays the consensus engine. */
+/** Starts a `ConsensusAdapter` for which the test plays the consensus engine. */
 async function start(t: TestContext) {
   const store = new MemoryStore();
   const client = await ExecutionClient.open(store, settings);
   const asked: EngineRequest[] = [];
   let wake = (): void => {};
-  const link = new ConsensusLink({
+  const adapter = new ConsensusAdapter({
     execution: Promise.resolve({ client, store }),
     genesis: "first",
     ask: (request) => {
@@ -29,18 +29,18 @@ async function start(t: TestContext) {
     onInvalid: (_hash, reason) => assert.fail(reason),
     onFatal: (error) => assert.fail(String(error)),
   });
-  t.after(() => link.close());
-  /** Passes an engine output to the link, and waits for the link's reaction. */
-  const output = async (sent: Parameters<ConsensusLink["onOutput"]>[0]): Promise<void> => {
+  t.after(() => adapter.close());
+  /** Passes an engine output to the adapter, and waits for the adapter's reaction. */
+  const output = async (sent: Parameters<ConsensusAdapter["onOutput"]>[0]): Promise<void> => {
     const reaction = new Promise<void>((resolve) => (wake = resolve));
-    link.onOutput(sent);
+    adapter.onOutput(sent);
     await reaction;
   };
-  return { client, store, asked, output, link };
+  return { client, store, asked, output, adapter };
 }
 
-test("a block of this node is written once, and names the first block of its chain", async (t) => {
-  const { client, store, asked, output, link } = await start(t);
+test("a block that this node has built is written once, and ties the store to its genesis block", async (t) => {
+  const { client, store, asked, output, adapter } = await start(t);
   await client.pool.add(transfer(0, 0, addresses[1]!));
   const written = t.mock.method(store, "write");
   const place = { parent: "first", height: 1, timestamp: genesis.timestamp + 1, proposer: addresses[2]!.toString() };
@@ -60,10 +60,10 @@ test("a block of this node is written once, and names the first block of its cha
     { hash: "first", height: 0 },
     { hash: "second", height: 1 },
   ] as const;
-  link.onOutput({ type: "head", head: second, finalized: first, removed: [], added: ["second"] });
+  adapter.onOutput({ type: "head", head: second, finalized: first, removed: [], added: ["second"] });
   await adopted;
-  await checkOrigin(store, "first");
-  await assert.rejects(checkOrigin(store, "another"), ForeignChain);
+  await checkGenesis(store, "first");
+  await assert.rejects(checkGenesis(store, "another"), ForeignChain);
 });
 
 test("the engine's time limit applies to the execution of a proposal", async (t) => {
@@ -78,11 +78,11 @@ test("the engine's time limit applies to the execution of a proposal", async (t)
 });
 
 test("a slow read of old blocks for another node does not delay the next block", async (t) => {
-  const { store, asked, output, link } = await start(t);
+  const { store, asked, output, adapter } = await start(t);
   let endRead = (): void => {};
   const slow = new Promise<undefined>((resolve) => (endRead = () => resolve(undefined)));
   const get = t.mock.method(store, "get", () => slow, { times: 1 });
-  link.onOutput({ type: "read", to: "stranger:1", from: 1, count: 1, bytes: 1 });
+  adapter.onOutput({ type: "read", to: "unknown:1", from: 1, count: 1, bytes: 1 });
   await until("the read has begun", () => get.mock.callCount() === 1);
   const place = { parent: "first", height: 1, timestamp: genesis.timestamp + 1, proposer: addresses[2]!.toString() };
   await within("the block is built", output({ type: "build", ...place, offenders: [] })).finally(endRead);
@@ -90,7 +90,7 @@ test("a slow read of old blocks for another node does not delay the next block",
 });
 
 test("each decided block is stored with its signatures, also if the heads arrive late", async (t) => {
-  const { asked, output, link } = await start(t);
+  const { asked, output, adapter } = await start(t);
   const signatures = [{ signer: "a", signature: "b" }];
   const hashes = ["first", "second", "third"] as const;
   for (const height of [1, 2]) {
@@ -114,9 +114,9 @@ test("each decided block is stored with its signatures, also if the heads arrive
   const finalized = { hash: "first", height: 0 };
   for (const height of [1, 2]) {
     const hash = hashes[height]!;
-    link.onOutput({ type: "head", head: { hash, height }, finalized, removed: [], added: [hash] });
+    adapter.onOutput({ type: "head", head: { hash, height }, finalized, removed: [], added: [hash] });
   }
-  // The engine asks to read only the blocks that the link has reported as archived.
+  // The engine asks to read only the blocks that the adapter has reported as archived.
   const head = { hash: "third", height: 2 };
   await output({ type: "head", head, finalized: head, removed: [], added: [] });
   await output({ type: "read", to: "n2", from: 1, count: 2, bytes: 1 << 20 });
@@ -166,10 +166,10 @@ test("a miner continues with a payload that has new transactions", async (t) => 
 });
 
 test("the lag is the age of the block that is being executed, and ends when no further block has come for a while", async (t) => {
-  const { client, output, link } = await start(t);
+  const { client, output, adapter } = await start(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
-  const lagS = () => link.lagS(1000 * (genesis.timestamp + 105) + nowMs);
+  const lagS = () => adapter.lagS(1000 * (genesis.timestamp + 105) + nowMs);
   const rest = { payloadHash: "", stateHash: "", proof: { round: 0, signatures: [] }, payload: new Uint8Array() };
   const lags = [lagS()];
   // Each execution takes 20 s.
@@ -182,7 +182,7 @@ test("the lag is the age of the block that is being executed, and ends when no f
     const place = { parent: "first", height: 1, timestamp, proposer: addresses[2]!.toString() };
     const block: Block = { ...place, ...rest, seal: { type: "work", bits: 0, nonce: 0 } };
     await output({ type: "validate", hash: "second", block, offenders: [] });
-    await link.atHead(() => {});
+    await adapter.atHead(() => {});
   };
   await validate(genesis.timestamp);
   for (const restMs of [4000, 2000]) {
