@@ -248,14 +248,14 @@ class ResumesWithMajority extends Admission {
 }
 
 class ResumesOnOwnWord extends Admission {
-  protected override haveAllVoted(): boolean {
+  protected override haveAllApproved(): boolean {
     return true;
   }
 }
 
 class IgnoresFork extends Admission {
   protected override planAmong(nodes: readonly DiskReport[]): ResumePlan | undefined {
-    return super.planAmong(nodes.map((node) => ({ ...node, ledRunMs: 0 })));
+    return super.planAmong(nodes.map((node) => ({ ...node, leaderRunMs: 0 })));
   }
 }
 
@@ -516,7 +516,7 @@ export const admissionBugs: readonly AdmissionMutant[] = [
   ),
   planted(
     "resumes-on-own-word",
-    "the source acts only when all voters have voted for its plan (admission-A11)",
+    "the source acts only when all voters have approved its plan (admission-A11)",
     ["I10", "I6"],
     ResumesOnOwnWord,
     { nodes: 2, twins: 1 },

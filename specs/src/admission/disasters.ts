@@ -189,7 +189,7 @@ export class Disasters {
     this.hasAsked = false;
     for (const [site, volume] of snapshots) {
       site.volume = Object.assign(volume, { isCopy: false });
-      this.rolledBack.set(volume, volume.admissionState!.disk.starts);
+      this.rolledBack.set(volume, volume.admissionState!.disk.runCount);
       operator.restart(site);
     }
     operator.switchOff(absent, forMs);

@@ -21,7 +21,7 @@ import {
   type AdmissionVocabulary,
   type AdmittedGroup,
   type Contact,
-  type GroupView,
+  type GroupSummary,
   nameOf,
   NO_ORIGIN,
   replacementIn,
@@ -299,7 +299,7 @@ export class Host {
   }
 }
 
-function viewOf(group: number, log: VirtualLog, isRunning: boolean): GroupView {
+function viewOf(group: number, log: VirtualLog, isRunning: boolean): GroupSummary {
   const { configuration, configurationIndex: index, commitIndex, role, leader } = log;
   const isCommitted = index <= commitIndex && configuration.outgoing.length === 0;
   const other = leader === undefined ? "none" : "other";

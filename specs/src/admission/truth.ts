@@ -172,10 +172,10 @@ export class Truth {
   isRefutedBy(copy: Volume, member: Pick<Site, "volume">): boolean {
     const [copied, admissionState] = [copy.admissionState, member.volume.admissionState];
     if (copied === undefined || admissionState?.cluster?.id !== this.first) return false;
-    const { directory, starts } = copied.disk;
+    const { directory, runCount } = copied.disk;
     const hasSeenLater = admissionState.lastSeen.some(({ diskId, progress }) => {
       if (diskId !== copied.diskId || progress.directory !== directory) return false;
-      return progress.starts > starts || (progress.starts === starts && progress.position > copy.log.length);
+      return progress.runCount > runCount || (progress.runCount === runCount && progress.position > copy.log.length);
     });
     // A member forgets the last seen positions of a disk that no group lists.
     const isListed = admissionState.memberships.some(

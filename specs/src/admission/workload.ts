@@ -271,7 +271,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
 
   private checkResumption(resumeSource: NodeId): void {
     const { rolledBack, hasAsked } = this.operator.disasters;
-    const [absent] = [...rolledBack].find(([volume, starts]) => volume.admissionState!.disk.starts === starts) ?? [];
+    const [absent] = [...rolledBack].find(([volume, starts]) => volume.admissionState!.disk.runCount === starts) ?? [];
     if (rolledBack.size === 0)
       this.fail("admission-I10", `${resumeSource} resumes a cluster that has a majority, or has resumed`);
     else if (absent !== undefined)

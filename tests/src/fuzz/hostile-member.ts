@@ -49,7 +49,7 @@ export class HostileMember {
    */
   session(random: Random, from: NodeName, to: NodeName): Session {
     const { clusterToken, lastSeen } = readAdmissionState(this.cluster.dataDir(to))!;
-    const identity = { node: from, clusterToken, run: lastSeen.find(({ diskId }) => diskId === from)!.progress.start };
+    const identity = { node: from, clusterToken, run: lastSeen.find(({ diskId }) => diskId === from)!.progress.run };
     const hello = encode(helloCodec, {
       magic: MAGIC,
       oldest: NEWEST_VERSION,

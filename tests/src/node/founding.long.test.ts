@@ -289,7 +289,7 @@ for (const isBehind of [true, false]) {
       const hasStarted = (name: NodeName): boolean => {
         return isBehind
           ? readAdmissionState(copyOf(name))?.quarantine !== undefined
-          : readAdmissionState(copyOf(name))?.disk.starts === 2;
+          : readAdmissionState(copyOf(name))?.disk.runCount === 2;
       };
       await until("the copies have started, and know if they are outdated", () => NAMES.every(hasStarted));
       for (const each of copies) await each.serves("http");

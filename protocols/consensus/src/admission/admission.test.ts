@@ -31,7 +31,7 @@ const N5 = "n5#000001eeeeee";
 /** Says that its sender has seen a start of n1's disk that this disk has never made. */
 const ACCUSING: Partial<Report> = {
   lastSeen: [
-    { diskId: "n1", progress: { directory: "disk-n1", starts: 9, start: "elsewhere", startedMs: 0, position: 0 } },
+    { diskId: "n1", progress: { directory: "disk-n1", runCount: 9, run: "elsewhere", startedMs: 0, position: 0 } },
   ],
 };
 

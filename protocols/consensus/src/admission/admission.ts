@@ -8,7 +8,7 @@
  *
  * The process has no requests and responses between nodes. Each node sends its peers a {@link Report} of all that it
  * knows. After any input it goes through the rules in {@link Admission.onIdle}, stores what it has concluded, and
- * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (K4), so nobody acts on what a crash could undo.
+ * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (rule K4 of kernel/PROTOCOL.md), so nobody acts on what a crash could undo.
  */
 
 import { demand, type NodeId, type Process, type RequestId } from "@quorate/kernel";
@@ -39,7 +39,8 @@ import {
 import { isSame } from "./same.ts";
 import { isOutdated, withPosition, withStart } from "./last-seen.ts";
 import { groupsToRun, isFirstDisk, waitOf } from "./status.ts";
-import { replacedBy } from "./successors.ts";
+import { predecessorsOf } from "./successors.ts";
+import { ELECTION_SAVE_MS, GRACE_MS, LEADERLESS_TICKS, RETRY_MS, SAVE_TICKS, ALONE_MS, TICK_MS } from "./timing.ts";
 import type {
   AdmissionConfig,
   AdmissionMessage,
@@ -47,7 +48,7 @@ import type {
   AdmissionVocabulary,
   ClusterIdentity,
   Contact,
-  GroupView,
+  GroupSummary,
   Knowledge,
   Mismatch,
   PersistentState,
@@ -57,34 +58,13 @@ import type {
   StopReason,
 } from "./vocabulary.ts";
 
-/** Reports are repeated at this interval, because they may be lost. */
-const TICK_MS = 1000;
-/** In its first second, a node repeats its reports at this interval, because the transport may still be connecting. */
-const RETRY_MS = 100;
-/** The peers' positions are stored at every this many ticks. A disk that is rolled back by less may go unnoticed. */
-const SAVE_TICKS = 5;
-/**
- * The positions are also stored this long after an election, when they cover its votes. Disks that are rolled back to before an
- * election use its term again, and then the logs cannot tell that they differ.
- */
-const ELECTION_SAVE_MS = 300;
-/** How long a majority of the founders waits for the others, who may know that the cluster exists already. */
-const GRACE_MS = 1000;
-/**
- * How long a sole founder waits for the members that it may have added before it lost its disk. They dial it ten times a
- * second. The wait delays each first start of a single node, so it is no longer than etcd's first election.
- */
-const SOLE_GRACE_MS = 400;
-/** After this many ticks without a leader, a node trusts members that it has never heard of. */
-const LEADERLESS_TICKS = 5;
-
 export class Admission implements Process<AdmissionVocabulary> {
   protected readonly config: AdmissionConfig;
   /** What this disk knows. {@link onStart} creates it on an empty disk. */
   protected state!: PersistentState;
   protected readonly peers: Peers = new Peers();
   /** The node's groups, or undefined until the host has described them. */
-  private hosted: readonly GroupView[] | undefined;
+  private hosted: readonly GroupSummary[] | undefined;
   /** The members according to the host. */
   private contacts: readonly Contact[];
   private isToldToFound = false;
@@ -101,7 +81,7 @@ export class Admission implements Process<AdmissionVocabulary> {
   private epochMs = 0;
   private ticks = 0;
   /** The last tick at which one of the node's groups had a leader. */
-  private ledAtTick = 0;
+  private leaderSeenTick = 0;
   private isDirty = false;
   private isSaveDue = false;
   /** What the process has last stored and output. */
@@ -140,7 +120,7 @@ export class Admission implements Process<AdmissionVocabulary> {
         this.hosted = request.groups;
         this.contacts = request.contacts;
         // This cannot wait for `onIdle`, because the leader may be gone by then, or the node may stop.
-        if (this.hasLeader) this.change({ hasServed: true, ledRunMs: this.state.disk.startedMs });
+        if (this.hasLeader) this.change({ hasServed: true, leaderRunMs: this.state.disk.startedMs });
         if (this.hasLeader) ctx.setTimer("save", ELECTION_SAVE_MS);
         break;
       case "init":
@@ -180,7 +160,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.isDirty = true;
     if (message.type === "report") return this.onReport(ctx, from, message);
     // A foreign node has a name of its own, so only the challenge says at whose address it is.
-    const peer = this.peers.all.find((each) => each.meets(message.echo));
+    const peer = this.peers.all.find((each) => each.isChallenge(message.echo));
     if (peer === undefined) return;
     peer.hearForeignNode(ctx, message.name);
     if (this.isSuccessor(peer.name, message.replaces, ctx.now)) this.markClusterReplaced(peer.name, false);
@@ -194,7 +174,12 @@ export class Admission implements Process<AdmissionVocabulary> {
     const isAnswer = report.answers !== "";
     const isMisdirected = report.to !== ctx.self || report.clusterToken !== this.config.clusterToken;
     if (isMisdirected && !isAnswer) {
-      const answer = { name: ctx.self, echo: report.challenge, answers: report.run, replaces: replacedBy(this.state) };
+      const answer = {
+        name: ctx.self,
+        echo: report.challenge,
+        answers: report.run,
+        replaces: predecessorsOf(this.state),
+      };
       ctx.sendEagerly(from, { type: "wrongNode", ...answer });
     }
     if (report.clusterToken !== this.config.clusterToken || givenName(report.to) !== givenName(ctx.self)) return;
@@ -250,14 +235,14 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Joins a cluster that lists this node, if there is one (admission-A2). */
   private join(): void {
     const { name, view } = this.state;
-    const replaced = new Set(this.reports.flatMap(replacedBy));
+    const replaced = new Set(this.reports.flatMap(predecessorsOf));
     const hasRemoved = (offer: Report): boolean => hasLeft(configurationsOf(offer, this.groups), name);
     const offers = this.reports.filter((report) => {
       const { cluster, isQuarantined, contacts } = report;
       if (cluster === undefined || isQuarantined || replaced.has(cluster.id) || this.mismatchWith(report)) return false;
       // A cluster that has never served may come from a view that the other founders have since extended.
       if (!report.hasServed && !hasDisk(view, report.name, report.disk.directory)) return false;
-      return hasRemoved(report) || idsIn(this.configurationsOf(report, contacts), name).length > 0;
+      return hasRemoved(report) || idsIn(this.membersFor(report, contacts), name).length > 0;
     });
     const [best] = offers.toSorted((a, b) => (outranks(a.cluster!, b.cluster!) ? -1 : 1));
     if (offers.some((offer) => offer.cluster!.id === best!.cluster!.id && hasRemoved(offer))) {
@@ -317,7 +302,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (2 * present <= founders.length) return false;
     if (this.grace === "unused") {
       this.grace = "running";
-      ctx.setTimer("grace", isSole ? SOLE_GRACE_MS : GRACE_MS);
+      ctx.setTimer("grace", isSole ? ALONE_MS : GRACE_MS);
     }
     // A node that has made contact but is not verified yet may belong to a cluster that lists this one.
     const isAnswerDue = this.peers.all.some((peer) => peer.hasRecentContact(ctx.now) && peer.report === undefined);
@@ -359,7 +344,8 @@ export class Admission implements Process<AdmissionVocabulary> {
   /** Stops if a member's address leads to a cluster that has replaced this one (admission-A10). */
   protected yieldToSuccessor(ctx: Ctx): void {
     for (const report of this.reports) {
-      if (!this.isSuccessor(report.name, replacedBy(report), ctx.now)) continue;
+      if (!this.isSuccessor(report.name, predecessorsOf(report), ctx.now)) continue;
+      // Without `answers`, the comparison is the same whether the successor has reached this node or has only answered it.
       const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
       this.markClusterReplaced(report.name, isAwaited);
       // The successor awaits this member's next disk. Keep the data until it has a leader to admit that, and really reaches this node.
@@ -393,11 +379,11 @@ export class Admission implements Process<AdmissionVocabulary> {
     // A disk that the memberships do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also
     // have been admitted after this disk's snapshot. So it is trusted if it answers at a member's address, and either another
     // disk agrees, or this node has long been without a leader.
-    const known = reporters.find((report) => {
-      return this.isMember(report.name, this.configurations) && (reporters.length > 1 || this.isNewMember(report));
+    const unlisted = reporters.find((report) => {
+      return this.isKnown(report.name, this.configurations) && (reporters.length > 1 || this.isNewMember(report));
     });
-    const own = this.hosted!.some(({ hasDiverged }) => hasDiverged === true) ? this.state : undefined;
-    const reporter = own ?? reporters.find(({ diskId }) => this.isListed(diskId)) ?? known;
+    const diverged = this.hosted!.some(({ hasDiverged }) => hasDiverged === true) ? this.state : undefined;
+    const reporter = diverged ?? reporters.find(({ diskId }) => this.isListed(diskId)) ?? unlisted;
     if (reporter === undefined || this.state.quarantine !== undefined) return;
     this.change({ quarantine: { type: "outdated", peer: reporter.name } });
   }
@@ -440,7 +426,7 @@ export class Admission implements Process<AdmissionVocabulary> {
   /**
    * Begins the groups that are new to the cluster, with its present members (admission-A7). That takes two rounds, in each of
    * which all voters must report the same memberships. The first shows that nobody has made another proposal, and the second that
-   * everybody has this one. So the group begins only when it no longer matters who loses the vote, and learners need not be asked.
+   * everybody has this one. So the group begins only when it no longer matters which voter is removed or loses its disk, and learners need not be asked.
    */
   private beginGroups(): void {
     if (this.isQuarantined || !this.voters.includes(this.state.diskId)) {
@@ -475,9 +461,10 @@ export class Admission implements Process<AdmissionVocabulary> {
     const reports = this.reports.filter(({ cluster }) => cluster?.id === this.state.cluster!.id);
     const plan = (this.plan = this.volatileStop ? undefined : this.planAmong([this.reportBody, ...reports]));
     if (plan === undefined) return;
-    const approvers = reports.filter(({ vote }) => vote === plan.id).map(({ diskId }) => diskId);
+    const approvers = reports.filter(({ approvedPlan }) => approvedPlan === plan.id).map(({ diskId }) => diskId);
     if (approvers.length > 0 || this.config.resumesUnasked) this.approvedId = plan.id;
-    if (plan.source !== this.state.diskId || this.approvedId !== plan.id || !this.haveAllVoted(plan, approvers)) return;
+    if (plan.source !== this.state.diskId || this.approvedId !== plan.id || !this.haveAllApproved(plan, approvers))
+      return;
     this.change(resumed(this.state, plan, 1 + ctx.choose(TAG_VALUES - 1), Math.round(this.epochMs + ctx.now)));
     for (const peer of this.peers.all) peer.close();
     [this.plan, this.volatileStop] = [undefined, { type: "resumes" }];
@@ -487,7 +474,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     return resumePlanOf(this.state, this.groups, nodes);
   }
 
-  protected haveAllVoted({ voters, source }: ResumePlan, approvers: readonly NodeId[]): boolean {
+  protected haveAllApproved({ voters, source }: ResumePlan, approvers: readonly NodeId[]): boolean {
     return voters.every((id) => id === source || approvers.includes(id));
   }
 
@@ -506,7 +493,7 @@ export class Admission implements Process<AdmissionVocabulary> {
       // Another member's log may be out of date, so it cannot change an address. Only the peer itself can.
       peer.address ??= listed.find((contact) => contact.name === name)?.address;
       peer.latestAddress = addressIn(configurations, name);
-      if (this.isMember(name, configurations)) peer.memberAt = ctx.now;
+      if (this.isKnown(name, configurations)) peer.memberAt = ctx.now;
       if (!peer.isMember(ctx.now) && !peer.hasRecentContact(ctx.now)) this.peers.delete(name);
       else if (!peer.isMember(ctx.now) || this.isQuarantined) peer.close();
       else if (peer.report !== undefined) this.accept(peer, peer.report, trusted.includes(peer.report));
@@ -515,11 +502,11 @@ export class Admission implements Process<AdmissionVocabulary> {
     // A cluster without any group never has a leader. It counts as having served once two members have accepted each other, or
     // at once if it has only one.
     const isFormed = this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen);
-    if (this.hasLeader) this.ledAtTick = this.ticks;
+    if (this.hasLeader) this.leaderSeenTick = this.ticks;
     const { hasServed, lastSeen, memberships } = this.state;
     const ofAllGroups = configurationsOf(this.state);
     const isCurrent = ({ diskId, progress }: LastSeen): boolean =>
-      this.isListed(diskId, ofAllGroups) || this.peers.get(nameOf(diskId))?.accepted === progress.start;
+      this.isListed(diskId, ofAllGroups) || this.peers.get(nameOf(diskId))?.accepted === progress.run;
     this.change({
       hasServed: hasServed || (this.groups.length === 0 && isFormed),
       lastSeen: memberships.length > 0 ? lastSeen.filter(isCurrent) : lastSeen,
@@ -528,8 +515,8 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   /**
    * Accepts the messages of the run at a member's address, if its disk has lost nothing and has not been replaced
-   * (admission-A6). A disk that waits to be admitted is accepted too. It runs no group yet, and the other processes, such as
-   * a blockchain's, should not have to wait for a majority of the members.
+   * (admission-A6). A disk that waits to be admitted is accepted too. It runs no group yet, but the node's processes without a log
+   * should not have to wait for a majority of the members.
    */
   protected accept(peer: Peer, report: Report, isTrusted: boolean): void {
     const { run } = report;
@@ -573,7 +560,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     const { configurations } = this;
     return this.reports.filter((report) => {
       if (report.cluster === undefined || this.mismatchWith(report)) return false;
-      return this.isMember(report.name, configurations) || this.isNewMember(report);
+      return this.isKnown(report.name, configurations) || this.isNewMember(report);
     });
   }
 
@@ -582,7 +569,7 @@ export class Admission implements Process<AdmissionVocabulary> {
    * this node knows are gone, the majority may consist of this node and new ones, so it has to take their word for it.
    */
   protected isNewMember({ name, diskId, memberships }: Report): boolean {
-    if (this.ticks - this.ledAtTick < LEADERLESS_TICKS || hasLeft(this.configurations, name)) return false;
+    if (this.ticks - this.leaderSeenTick < LEADERLESS_TICKS || hasLeft(this.configurations, name)) return false;
     return memberships.some(({ group, index, configuration }) => {
       const own = this.state.memberships.find((membership) => membership.group === group);
       return index > (own?.index ?? Infinity) && members(configuration).includes(diskId);
@@ -636,18 +623,18 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   private get configurations(): readonly Configuration[] {
-    return this.configurationsOf(this.state, this.contacts);
+    return this.membersFor(this.state, this.contacts);
   }
 
   /** Returns who the members are, according to a node. In a cluster without any group, only the settings say that. */
-  private configurationsOf(knowledge: Knowledge, contacts: readonly Contact[]): readonly Configuration[] {
+  private membersFor(knowledge: Knowledge, contacts: readonly Contact[]): readonly Configuration[] {
     const isLogged = knowledge.cluster === undefined || knowledge.memberships.length > 0 || this.groups.length > 0;
     if (isLogged) return configurationsOf(knowledge, this.groups);
     return [initialConfiguration({ voters: contacts.map(({ name }) => name) })];
   }
 
   /** Whether a membership or the host lists a member. A removed one still has its certificate, but is no longer trusted. */
-  private isMember(name: NodeId, configurations: readonly Configuration[]): boolean {
+  private isKnown(name: NodeId, configurations: readonly Configuration[]): boolean {
     if (idsIn(configurations, name).length > 0) return true;
     return this.contacts.some((contact) => contact.name === name) && !hasLeft(configurations, name);
   }
@@ -678,9 +665,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     const { run, founders, address = "", isDamaged } = this.config;
     const mayResume = !isDamaged && (isQuarantined ? quarantine?.type === "outdated" : !hasLeader);
     const end = mayResume ? endOf(this.hosted!) : undefined;
-    const vote = this.approvedId === this.plan?.id ? this.approvedId : "";
-    const own = { run, isQuarantined, hasLeader, founders, origin, end, vote, address, contacts, proposedIds };
-    return Object.assign(knowledge, own);
+    const approvedPlan = this.approvedId === this.plan?.id ? this.approvedId : "";
+    const own = { run, isQuarantined, hasLeader, founders, origin, end, address, contacts, proposedIds };
+    return Object.assign(knowledge, own, { approvedPlan });
   }
 
   private status(ctx: Ctx): AdmissionStatus {

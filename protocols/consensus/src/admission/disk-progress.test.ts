@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { type DiskProgress, hasLostData, type RunHistory, restarted } from "./disk-progress.ts";
 
-const seen: DiskProgress = { directory: "d", starts: 3, start: "c", startedMs: 0, position: 70 };
+const seen: DiskProgress = { directory: "d", runCount: 3, run: "c", startedMs: 0, position: 70 };
 
 /** Starts a disk again several times. Its first new start finds the log at `position`, and each run writes 100 records. */
 function after(disk: DiskProgress, position: number, times: number): RunHistory {
@@ -25,7 +25,7 @@ test("another disk under the same id has lost everything", () => {
 test("restarts do not hide that a disk was copied while it was in use, or before its last start", () => {
   for (const times of [1, 2, 3, 32]) {
     assert.ok(hasLostData(after(seen, 69, times), seen), `in use, ${times} restarts`);
-    assert.ok(hasLostData(after({ ...seen, starts: 2, start: "b" }, 70, times), seen), `before, ${times} restarts`);
+    assert.ok(hasLostData(after({ ...seen, runCount: 2, run: "b" }, 70, times), seen), `before, ${times} restarts`);
   }
-  assert.ok(hasLostData(after({ ...seen, starts: 1, start: "a" }, 70, 1), seen));
+  assert.ok(hasLostData(after({ ...seen, runCount: 1, run: "a" }, 70, 1), seen));
 });

@@ -13,7 +13,7 @@ import { isSame } from "./same.ts";
 import type {
   AdmissionConfig,
   ClusterIdentity,
-  Founder,
+  FoundingDisk,
   Mismatch,
   Origin,
   PersistentState,
@@ -24,8 +24,8 @@ import type {
 export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], settings: "" });
 
 /** Merges views. Of two disks with the same name, the one with the higher round stays. */
-export function mergedView(...views: readonly (readonly Founder[])[]): readonly Founder[] {
-  const latest = new Map<NodeId, Founder>();
+export function mergedView(...views: readonly (readonly FoundingDisk[])[]): readonly FoundingDisk[] {
+  const latest = new Map<NodeId, FoundingDisk>();
   for (const founder of views.flat()) {
     const other = latest.get(founder.name);
     const lead = other === undefined ? 1 : founder.round - other.round;
@@ -35,12 +35,16 @@ export function mergedView(...views: readonly (readonly Founder[])[]): readonly 
 }
 
 /** Whether a view, or a cluster's founding disks, contain a member's disk. */
-export function hasDisk(view: readonly Founder[], name: NodeId, directory: string): boolean {
+export function hasDisk(view: readonly FoundingDisk[], name: NodeId, directory: string): boolean {
   return view.some((founder) => founder.name === name && founder.directory === directory);
 }
 
 /** Returns the identity of the cluster that a view's disks found. Several founders may decide at once, so nothing here is random. */
-export function identityOf(founders: readonly NodeId[], disks: readonly Founder[], origin: Origin): ClusterIdentity {
+export function identityOf(
+  founders: readonly NodeId[],
+  disks: readonly FoundingDisk[],
+  origin: Origin,
+): ClusterIdentity {
   // The hash includes the names of fields, and founders of different releases must compute the same id.
   const hashed = { state: origin.state, replaces: origin.replaces, terms: origin.settings };
   return { id: idOf([disks, hashed]), founders, disks, origin, resumedMs: undefined };

@@ -45,7 +45,7 @@ export function membershipsOf(
 /** Returns the persistent state of a disk in a cluster of the {@link FOUNDERS} that has served. */
 export function stateOf(diskId: NodeId, changes: Partial<PersistentState> = {}): PersistentState {
   const name = nameOf(diskId);
-  const disk = { directory: `disk-${diskId}`, starts: 1, start: `run-${diskId}`, startedMs: 0, position: 0 };
+  const disk = { directory: `disk-${diskId}`, runCount: 1, run: `run-${diskId}`, startedMs: 0, position: 0 };
   const cluster = { cluster: clusterAt(1), hasServed: true, memberships: membershipsOf(FOUNDERS, 0), lastSeen: [] };
   return {
     name,
@@ -54,7 +54,7 @@ export function stateOf(diskId: NodeId, changes: Partial<PersistentState> = {}):
     earlier: [],
     view: [],
     diskId,
-    ledRunMs: 0,
+    leaderRunMs: 0,
     isAdmitted: true,
     quarantine: undefined,
     ...cluster,
@@ -67,7 +67,7 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
   const { isAdmitted: _isEntered, quarantine: _ban, ...knowledge } = stateOf(diskId);
   const envelope = {
     to: "n1",
-    run: knowledge.disk.start,
+    run: knowledge.disk.run,
     sequence: 1,
     challenge: "c",
     echo: "",
@@ -83,7 +83,7 @@ export function reportOf(diskId: NodeId, changes: Partial<Report> = {}): Report 
     hasLeader: true,
     origin: changes.cluster?.origin ?? NO_ORIGIN,
     end: undefined,
-    vote: "",
+    approvedPlan: "",
     founders: FOUNDERS,
     address: `at-${knowledge.name}`,
     contacts,

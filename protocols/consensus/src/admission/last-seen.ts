@@ -15,12 +15,12 @@ export function isOutdated(subject: Knowledge, reporter: Knowledge): boolean {
  */
 export function hasForked(subject: Knowledge, reporter: Knowledge): boolean {
   const seen = reporter.lastSeen.find(({ diskId }) => diskId === subject.diskId);
-  return seen !== undefined && hasLostData(subject, seen.progress) && subject.ledRunMs > seen.progress.startedMs;
+  return seen !== undefined && hasLostData(subject, seen.progress) && subject.leaderRunMs > seen.progress.startedMs;
 }
 
 /** Records the start of a disk that a report comes from, unless that start is known. */
 export function withStart(lastSeen: readonly LastSeen[], { diskId, disk }: Report): readonly LastSeen[] {
-  if (lastSeen.some((each) => each.diskId === diskId && each.progress.start === disk.start)) return lastSeen;
+  if (lastSeen.some((each) => each.diskId === diskId && each.progress.run === disk.run)) return lastSeen;
   return [...lastSeen.filter((each) => each.diskId !== diskId), { diskId, progress: disk }];
 }
 
@@ -28,7 +28,7 @@ export function withStart(lastSeen: readonly LastSeen[], { diskId, disk }: Repor
 export function withPosition(lastSeen: readonly LastSeen[], report: Report, position: number): readonly LastSeen[] {
   return lastSeen.map((each) => {
     const { diskId, progress } = each;
-    const isLater = diskId === report.diskId && progress.start === report.run && position > progress.position;
+    const isLater = diskId === report.diskId && progress.run === report.run && position > progress.position;
     return isLater ? { diskId, progress: { ...progress, position } } : each;
   });
 }

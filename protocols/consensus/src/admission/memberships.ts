@@ -60,7 +60,7 @@ export function hasLeft(configurations: readonly Configuration[], name: NodeId):
   return wasRemoved && idsIn(configurations, name).length === 0;
 }
 
-/** Whether a disk has ever had this id, or a disk of the same member an earlier one. */
+/** Whether the member that is listed as `id` has ever had a disk. Only a founder that was absent, or an added member, has not. */
 export function hasHadDisk({ disks }: ClusterIdentity, id: NodeId): boolean {
   return tagOf(id) !== "" || disks.some(({ name }) => name === id);
 }
@@ -75,6 +75,7 @@ export function presentMembers(configurations: readonly Configuration[]): Config
 
 /** Returns a number that grows whenever a member is added or removed, or gets another disk. */
 function changesIn(configuration: Configuration): number {
+  // A removed member counts twice, for its addition and for its removal.
   const ids = [...members(configuration), ...configuration.removed, ...configuration.removed];
   return ids.reduce((sum, id) => sum + 1 + generationOf(id), 0);
 }

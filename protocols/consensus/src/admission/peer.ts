@@ -65,7 +65,7 @@ export class Peer {
   /** Takes a report if it comes from the run at the peer's address, and returns whether it does. */
   hear(ctx: Ctx, report: Report): boolean {
     if (report.run !== this.report?.run) {
-      if (!this.meets(report.echo) || ++this.changes > CHANGES_PER_TICK) return false;
+      if (!this.isChallenge(report.echo) || ++this.changes > CHANGES_PER_TICK) return false;
       // The run that was here before knows the old challenge, and must not be able to come back with it.
       this.challenge = randomId(ctx);
     } else if (report.sequence <= this.report.sequence) return true;
@@ -83,7 +83,7 @@ export class Peer {
   }
 
   /** Whether `echo` proves that its sender receives what is sent to the peer's address. */
-  meets(echo: string): boolean {
+  isChallenge(echo: string): boolean {
     return echo === this.challenge;
   }
 

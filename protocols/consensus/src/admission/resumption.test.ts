@@ -11,7 +11,7 @@ import type { AdmissionConfig, PersistentState, Report } from "./vocabulary.ts";
 function reporter(config: Partial<AdmissionConfig> = {}, changes: Partial<PersistentState> = {}): TestNode {
   const lastSeen = ["n2", "n3"].map((diskId) => ({
     diskId,
-    progress: { ...stateOf(diskId).disk, starts: 9, startedMs: 100 },
+    progress: { ...stateOf(diskId).disk, runCount: 9, startedMs: 100 },
   }));
   const node = new TestNode(stateOf("n1", { lastSeen, ...changes }), config);
   const groups = [{ group: 1, leader: "none", committed: undefined, end: { term: 2, index: 4 } }] as const;
@@ -26,7 +26,7 @@ function hearRolledBack(node: TestNode, changes: Partial<Report> = {}): void {
 }
 
 function voteOf({ sent }: TestNode): string {
-  return sent.map(({ message }) => message).findLast((message) => message.type === "report")!.vote;
+  return sent.map(({ message }) => message).findLast((message) => message.type === "report")!.approvedPlan;
 }
 
 test("the log with the latest term is the source, and nobody votes for it unasked", () => {
@@ -36,28 +36,28 @@ test("the log with the latest term is the source, and nobody votes for it unaske
 });
 
 test("a disk that has served since it was put back is the source, although another log is later", () => {
-  for (const [ledRunMs, resumeSource] of [
+  for (const [leaderRunMs, resumeSource] of [
     [100, "n1"],
     [101, "n2"],
   ] as const) {
     const node = reporter({ resumesUnasked: true });
-    hearRolledBack(node, { ledRunMs });
+    hearRolledBack(node, { leaderRunMs });
     assert.equal(node.status.resumeSource, resumeSource);
   }
 });
 
 test("a disk records the run in which it has had a leader, also if the clock was set back", () => {
   const node = new TestNode(stateOf("n1", { disk: { ...stateOf("n1").disk, startedMs: 100 } }), { wallMs: 50 });
-  assert.equal(node.state.ledRunMs, 0);
+  assert.equal(node.state.leaderRunMs, 0);
   node.setLeader("other");
-  assert.equal(node.state.ledRunMs, 101);
+  assert.equal(node.state.leaderRunMs, 101);
 });
 
 test("a cluster that resumes a second time replaces both of its predecessors", () => {
   const cluster = { ...clusterAt(1), origin: { ...NO_ORIGIN, replaces: ["first"] } };
   const node = reporter({ resumesUnasked: true }, { cluster });
   hearRolledBack(node, { cluster });
-  hearRolledBack(node, { cluster, vote: voteOf(node) });
+  hearRolledBack(node, { cluster, approvedPlan: voteOf(node) });
   assert.deepEqual(node.state.cluster?.origin.replaces, [cluster.id, "first"]);
 });
 
@@ -84,7 +84,7 @@ test("a cluster can resume with an outdated disk, but not with one whose cluster
 test("a member that was removed stays removed when the cluster resumes", () => {
   const node = reporter({ resumesUnasked: true }, { memberships: membershipsOf(FOUNDERS, 5, ["n4"]) });
   hearRolledBack(node);
-  hearRolledBack(node, { vote: voteOf(node) });
+  hearRolledBack(node, { approvedPlan: voteOf(node) });
   assert.deepEqual([node.status.stopReason?.type, node.state.memberships[0]!.initial.removed], ["resumes", ["n4"]]);
 });
 
@@ -99,9 +99,9 @@ test("a disk whose log has diverged is quarantined, and keeps its data until the
 });
 
 test("the latest log is the source if every disk has seen a fork", () => {
-  const node = reporter({}, { ledRunMs: 101 });
-  const lastSeen = [{ diskId: "n1", progress: { ...stateOf("n1").disk, starts: 9, startedMs: 100 } }];
-  hearRolledBack(node, { ledRunMs: 101, lastSeen, end: { term: 3, index: 1 } });
+  const node = reporter({}, { leaderRunMs: 101 });
+  const lastSeen = [{ diskId: "n1", progress: { ...stateOf("n1").disk, runCount: 9, startedMs: 100 } }];
+  hearRolledBack(node, { leaderRunMs: 101, lastSeen, end: { term: 3, index: 1 } });
   assert.equal(node.status.resumeSource, "n2");
 });
 

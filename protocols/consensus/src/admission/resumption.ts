@@ -13,8 +13,8 @@
  * empty disks.
  *
  * There must be only one source. Each voter therefore computes a *plan* from the runs of all voters and the ends of
- * their logs, and votes for it. The source acts only when all have voted for the same plan. A node's plans only move
- * forward, and a source votes no more once it has acted. So two sources would each have had to see the other's plan
+ * their logs, and approves it. The source acts only when all have approved the same plan. A node never returns to an
+ * earlier plan, because runs and logs only advance, and a source approves no other plan once it has acted. So two sources would each have had to see the other's plan
  * before its own.
  */
 
@@ -27,7 +27,7 @@ import { isVacancy, nameOf, nextId, tagOf } from "./disk-ids.ts";
 import { idOf } from "./founding.ts";
 import { configurationsOf, firstMembership, mergedMemberships, presentMembers } from "./memberships.ts";
 import { hasForked } from "./last-seen.ts";
-import type { GroupView, Knowledge, LogEnd, PersistentState, Report } from "./vocabulary.ts";
+import type { GroupSummary, Knowledge, LogEnd, PersistentState, Report } from "./vocabulary.ts";
 
 /** What a node reports about its part in a resumption. */
 export type DiskReport = Knowledge & Pick<Report, "run" | "isQuarantined" | "end">;
@@ -80,7 +80,7 @@ function possibleVoters({ voters, promotable }: Configuration): readonly NodeId[
  * Adds up the ends of a node's logs. A disk whose logs are all at least as late as another's has the greater sum. Returns
  * undefined if the host has left one out.
  */
-export function endOf(groups: readonly GroupView[]): LogEnd | undefined {
+export function endOf(groups: readonly GroupSummary[]): LogEnd | undefined {
   const ends = groups.flatMap(({ end }) => end ?? []);
   const sum = (field: keyof LogEnd): number => ends.reduce((total, end) => total + end[field], 0);
   return ends.length < groups.length ? undefined : { term: sum("term"), index: sum("index") };
@@ -98,20 +98,20 @@ export function resumed(
   resumedMs: number,
 ): Partial<PersistentState> {
   const diskId = nextId(state.diskId, random);
-  const successorOf = (id: NodeId): NodeId => (nameOf(id) === state.name ? diskId : nextId(id, 0));
-  const othersOf = (ids: readonly NodeId[]) => ids.map(successorOf).filter((id) => id !== diskId);
+  const newIdOf = (id: NodeId): NodeId => (nameOf(id) === state.name ? diskId : nextId(id, 0));
+  const othersOf = (ids: readonly NodeId[]) => ids.map(newIdOf).filter((id) => id !== diskId);
   const initial = initialConfiguration({
     voters: [diskId],
     learners: othersOf(members(configuration)),
     promotable: othersOf([...configuration.voters, ...configuration.promotable]),
     removed: configuration.removed,
     traits: configuration.traits.map(({ node, address, priority }) => {
-      return { node: successorOf(node), address, priority: nameOf(node) === state.name ? priority || 1 : priority };
+      return { node: newIdOf(node), address, priority: nameOf(node) === state.name ? priority || 1 : priority };
     }),
   });
   const { id, origin, ...kept } = state.cluster!;
   const replaces = [id, ...origin.replaces];
-  const cluster = { ...kept, id: idOf([id, diskId, state.disk.start]), origin: { ...origin, replaces }, resumedMs };
+  const cluster = { ...kept, id: idOf([id, diskId, state.disk.run]), origin: { ...origin, replaces }, resumedMs };
   const memberships = state.memberships.map(({ group }) => firstMembership(group, initial));
   return { cluster, diskId, memberships, isAdmitted: true, hasServed: false, lastSeen: [], quarantine: undefined };
 }

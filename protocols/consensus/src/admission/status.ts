@@ -1,4 +1,4 @@
-/** Works out the parts of an {@link AdmissionStatus} that decide nothing, and only describe what the rules have concluded. */
+/** Works out the parts of an {@link AdmissionStatus} that follow directly from the persistent state: the groups that may run, and what the node waits for. */
 
 import { members } from "../membership/quorum.ts";
 import { generationOf, nameOf } from "./disk-ids.ts";
@@ -50,7 +50,7 @@ export function waitOf(
   return needsInit ? { type: "init" } : { type: "founders", missing };
 }
 
-/** Whether a group has lost most of its disks, which can happen unnoticed while it is switched off. */
+/** Whether a group has lost at least half of its voters' disks, which can happen unnoticed while it is switched off. */
 function hasLostMajority({ memberships }: PersistentState, id: number): boolean {
   const { voters = [] } = memberships.find(({ group }) => group === id)?.configuration ?? {};
   const others = memberships.flatMap(({ group, configuration }) => (group === id ? [] : [configuration]));

@@ -22,7 +22,7 @@ export type FoundingRule = "init" | "all" | "majority" | "none";
 
 /** What a cluster begins with. Founders agree only if their origins are equal. */
 export interface Origin {
-  /** Identifies the initial state, such as a backup. It is "" for a cluster that begins empty. */
+  /** The id of the initial state, such as a backup's checksum. It is "" for a cluster that begins empty. */
   readonly state: string;
   /** The ids of the clusters that this one replaces, the latest first. Their members stop when they meet it (admission-A10). */
   readonly replaces: readonly string[];
@@ -56,14 +56,14 @@ export interface AdmissionConfig {
   readonly storedGroups: readonly number[];
   /** Whether the disk's log cannot be read. The disk is then quarantined until the cluster has replaced the disk. */
   readonly isDamaged: boolean;
-  /** The position of the last durable record in the disk's log. */
+  /** The sequence number of the last durable record in the disk's write-ahead log. */
   readonly position: number;
   /** The time of day at the start, in milliseconds. It tells which of two clusters, or of two starts of a disk, is the older one. */
   readonly wallMs: number;
 }
 
 /** An empty disk that is ready to found a cluster. */
-export interface Founder {
+export interface FoundingDisk {
   readonly name: NodeId;
   /** Rises when a founder's disk is wiped during the founding. Of two disks of one founder, the higher round counts. */
   readonly round: number;
@@ -80,7 +80,7 @@ export interface ClusterIdentity {
   /** The names of the first voters. */
   readonly founders: readonly NodeId[];
   /** The founders that were present. Only these disks ever have their members' plain names as ids. */
-  readonly disks: readonly Founder[];
+  readonly disks: readonly FoundingDisk[];
   readonly origin: Origin;
   /** If this cluster has resumed another from rolled-back disks, the time of day at which it did, in milliseconds. */
   readonly resumedMs: number | undefined;
@@ -115,14 +115,14 @@ export interface Knowledge extends RunHistory {
   readonly name: NodeId;
   readonly clusterToken: string;
   /** Before the founding, the founders' disks that this one has heard of, sorted by name. */
-  readonly view: readonly Founder[];
+  readonly view: readonly FoundingDisk[];
   readonly cluster: ClusterIdentity | undefined;
   /** The id under which the logs know this disk, or "" if it has none yet. */
   readonly diskId: NodeId;
   /** Whether this disk has ever seen a leader in its cluster, so that clients may have written to it. */
   readonly hasServed: boolean;
   /** The `startedMs` of the last run in which this disk had a leader, or 0. */
-  readonly ledRunMs: number;
+  readonly leaderRunMs: number;
   /** Sorted by group. */
   readonly memberships: readonly GroupMembership[];
   readonly lastSeen: readonly LastSeen[];
@@ -173,10 +173,10 @@ export interface Report extends Knowledge {
   readonly founders: readonly NodeId[];
   /** The origin in the sender's cluster identity, or else the one with which it would found a cluster. */
   readonly origin: Origin;
-  /** The sum of the ends of the sender's logs. It is undefined while they have a leader, or cannot be used. */
+  /** The sum of the ends of the sender's logs. It is undefined if the cluster cannot resume from them: while they have a leader, if the disk is damaged, or if its quarantine is not `outdated`. */
   readonly end: LogEnd | undefined;
-  /** The id of the plan by which the sender is willing to resume the cluster, or "" (admission-A11). */
-  readonly vote: string;
+  /** The id of the plan by which the sender agrees to resume the cluster, or "" (admission-A11). */
+  readonly approvedPlan: string;
   /** The sender's address according to its own settings, or "" if they do not say. */
   readonly address: string;
   /** The members as the sender reaches them, including itself. */
@@ -199,7 +199,7 @@ export type AdmissionMessage =
   | { readonly type: "position"; readonly run: string; readonly position: number };
 
 /** What the host knows about one of its groups. */
-export interface GroupView {
+export interface GroupSummary {
   readonly group: number;
   readonly leader: "self" | "other" | "none";
   /** The configuration in force, if it is committed and not joint. */
@@ -213,7 +213,7 @@ export interface GroupView {
 /** No request gets a response. */
 export type AdmissionRequest =
   /** The node's groups, and the members according to its logs or settings. Nothing is decided before the first one. */
-  | { readonly type: "host"; readonly groups: readonly GroupView[]; readonly contacts: readonly Contact[] }
+  | { readonly type: "host"; readonly groups: readonly GroupSummary[]; readonly contacts: readonly Contact[] }
   /** The disk's log is durable up to this position. */
   | { readonly type: "position"; readonly position: number }
   /** An operator has told this node to found the cluster. */
@@ -239,7 +239,7 @@ export type Mismatch =
   | "otherFounders"
   /** It lists all members at other addresses, so it probably belongs to another cluster with the same names. */
   | "otherAddresses"
-  /** Its disk is an older copy, or is damaged. */
+  /** Its disk takes no part: it is an older copy, is quarantined, or has been replaced, alone or with its whole cluster. */
   | "outdatedDisk"
   /** It has a new disk, and runs at an address from which its member has moved away. */
   | "formerAddress";
@@ -278,7 +278,7 @@ export type StopReason =
   | { readonly type: "maybeSecondCluster"; readonly peer: NodeId; readonly clusterId: string }
   /** The same as `clusterReplaced`, but the node must exit instead of waiting: it was serving until now, or the new cluster has no place for it. */
   | { readonly type: "clusterReplacedMustExit"; readonly peer: NodeId }
-  /** The cluster resumes from this disk, which has got a new id for that. The node must start again. */
+  /** The node must restart, because the cluster resumes from this disk, which has got a new id for that. */
   | { readonly type: "resumes" }
   /** The cluster has several members, but with these settings an empty disk would found it again alone. */
   | { readonly type: "foundsAlone" };
@@ -293,7 +293,7 @@ export type Wait =
   | { readonly type: "addition" }
   /** These groups have not begun yet, or have not listed this disk yet. */
   | { readonly type: "groups"; readonly groups: readonly number[] }
-  /** These groups can never list this disk, because the other groups have replaced or removed most of their voters. */
+  /** These groups can never list this disk, because the other groups have replaced or removed at least half of their voters. */
   | { readonly type: "lostGroups"; readonly groups: readonly number[] };
 
 /** A group that may run on this node. */

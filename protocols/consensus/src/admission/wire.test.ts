@@ -15,7 +15,7 @@ import { resumePlanOf } from "./resumption.ts";
 import type {
   AdmissionMessage,
   ClusterIdentity,
-  Founder,
+  FoundingDisk,
   Origin,
   PersistentState,
   Report,
@@ -30,7 +30,7 @@ const name = fc.constantFrom(...FOUNDERS, "n4", "");
 const tag = fc.constantFrom("", "", "#000001aaaaaa", "#000002000000", "#ffffffffffff", "#1");
 const id = fc.tuple(name, tag).map((parts) => parts.join(""));
 const text = fc.constantFrom("", "disk-n1", "disk-n2", "run-n1", "now-n1", "at-n1", "at-n2", "cluster-1");
-const founders = few(plain<Founder>({ name, round: number, directory: text, sinceMs: number }));
+const founders = few(plain<FoundingDisk>({ name, round: number, directory: text, sinceMs: number }));
 const configuration = plain<Configuration>({
   voters: few(id),
   outgoing: few(id),
@@ -41,19 +41,19 @@ const configuration = plain<Configuration>({
 });
 const origin = plain<Origin>({ state: text, replaces: few(text), settings: text });
 const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
-const progress = plain({ directory: text, starts: number, start: text, startedMs: number, position: number });
+const progress = plain({ directory: text, runCount: number, run: text, startedMs: number, position: number });
 const knowledge = {
   name,
   clusterToken: text,
   disk: progress,
-  earlier: few(plain({ start: text, position: number })),
+  earlier: few(plain({ run: text, position: number })),
   view: founders,
   cluster: optional(
     plain<ClusterIdentity>({ id: text, founders: few(id), disks: founders, origin, resumedMs: optional(number) }),
   ),
   diskId: id,
   hasServed: flag,
-  ledRunMs: number,
+  leaderRunMs: number,
   memberships: few(
     plain<GroupMembership>({ group: number, initial: configuration, configuration, index: number, isAgreed: flag }),
   ),
@@ -73,7 +73,7 @@ const reported = {
   founders: few(name),
   origin,
   end: optional(plain({ term: number, index: number })),
-  vote: text,
+  approvedPlan: text,
   contacts: few(plain({ name, address: text })),
   address: text,
   proposedIds: few(id),

@@ -8,7 +8,7 @@ import type {
   AdmissionMessage,
   Quarantine,
   ClusterIdentity,
-  Founder,
+  FoundingDisk,
   Knowledge,
   Origin,
   PersistentState,
@@ -16,7 +16,7 @@ import type {
 } from "./vocabulary.ts";
 
 const names = list(text);
-const founders = list(struct<Founder>({ name: text, round: uint, directory: text, sinceMs: uint }));
+const founders = list(struct<FoundingDisk>({ name: text, round: uint, directory: text, sinceMs: uint }));
 const origin = struct<Origin>({ state: text, replaces: names, settings: text });
 
 const knowledgeFields: Fields<Knowledge> = {
@@ -29,7 +29,7 @@ const knowledgeFields: Fields<Knowledge> = {
   ),
   diskId: text,
   hasServed: bool,
-  ledRunMs: uint,
+  leaderRunMs: uint,
   memberships: list(
     struct<GroupMembership>({
       group: uint,
@@ -71,7 +71,7 @@ export const admissionMessageCodec: Codec<AdmissionMessage> = union<AdmissionMes
       founders: names,
       origin,
       end: option(struct({ term: uint, index: uint })),
-      vote: text,
+      approvedPlan: text,
       address: text,
       contacts: list(struct({ name: text, address: text })),
       proposedIds: names,

@@ -11,7 +11,7 @@ import {
   type AdmissionRequest,
   type AdmissionVocabulary,
   type Contact,
-  type GroupView,
+  type GroupSummary,
   isVacancy,
   nameOf,
   type Mismatch,
@@ -258,7 +258,7 @@ export function errorOf(stopReason: StopReason, self: NodeId, howToRejoin: strin
 }
 
 /** @param isStopped - Whether the group has stopped for good, so that the leader that it remembers means nothing. */
-function viewOf(group: NodeGroup, isStopped: boolean): GroupView {
+function viewOf(group: NodeGroup, isStopped: boolean): GroupSummary {
   const { id, isLeader, disks: configuration, log } = group;
   const isCommitted = log.configurationIndex <= log.commitIndex && configuration.outgoing.length === 0;
   const other = group.status().leader === undefined ? "none" : "other";
