@@ -33,20 +33,20 @@ export class TcpProxy {
   /**
    * Starts a proxy to `target`.
    *
-   * @param there - The simulated link that carries the requests. `back` carries the replies.
+   * @param outbound - The simulated link that carries the requests. `inbound` carries the replies.
    */
-  static async open(target: Address, there: Wire = new Wire(), back: Wire = new Wire()): Promise<TcpProxy> {
-    const proxy = new TcpProxy(target, there, back);
+  static async open(target: Address, outbound: Wire = new Wire(), inbound: Wire = new Wire()): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target, outbound, inbound);
     await once(proxy.listener.listen(0, "127.0.0.1"), "listening");
     return proxy;
   }
 
-  private constructor(target: Address, there: Wire, back: Wire) {
+  private constructor(target: Address, outbound: Wire, inbound: Wire) {
     this.listener = net.createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
       this.accepted++;
       const server = net.connect({ ...target, noDelay: true });
-      this.forward(client, server, there, (request) => this.intercept(request, client, server));
-      this.forward(server, client, back, () => false);
+      this.forward(client, server, outbound, (request) => this.intercept(request, client, server));
+      this.forward(server, client, inbound, () => false);
     });
   }
 

@@ -3,7 +3,7 @@
 import path from "node:path";
 
 import { ServerError } from "@quorate/service/settings";
-import { mendSmallFile, readSmallFile, writeSmallFile } from "@quorate/storage";
+import { repairSmallFile, readSmallFile, writeSmallFile } from "@quorate/storage";
 import * as v from "valibot";
 
 export class JsonFile<T extends object> {
@@ -37,7 +37,7 @@ export class JsonFile<T extends object> {
 
   /** Restores a damaged copy from the other one, and returns the paths of those that it has restored. */
   mend(dataDir: string): readonly string[] {
-    return mendSmallFile(path.join(dataDir, this.name), this.parse);
+    return repairSmallFile(path.join(dataDir, this.name), this.parse);
   }
 
   private readonly parse = (fields: unknown): T | undefined => {

@@ -156,7 +156,7 @@ export class Endpoints {
       options.onSend?.();
       const status = await connection.unary(method, message, {
         timeoutMs: attemptMs(timeoutMs, leftMs, mayRepeat, ++attempts),
-        isOfAnySize: method.path === METHODS.range.path,
+        extendsTimeout: method.path === METHODS.range.path,
         metadata,
         isBackground,
       });
@@ -184,7 +184,7 @@ export class Endpoints {
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
     if (++route.streams === STREAMS) this.connections.replace(route);
-    return { ...stream, leave: () => this.connections.leave(route), isCurrent: () => route.connection.isOpen };
+    return { ...stream, leave: () => this.connections.failOver(route), isCurrent: () => route.connection.isOpen };
   }
 
   backoff(): Backoff {

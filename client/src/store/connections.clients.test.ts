@@ -264,7 +264,7 @@ test("with several hosts, locks keep their working connection after a write has 
 test("only one slow statement at a time runs without a time limit", async (t) => {
   const database = new Database(serversAt((await start(t)).address), CLIENT_TABLES, 60_000);
   atEnd(t, () => database.close());
-  database.patienceMs = () => 600;
+  database.maxUrgentWaitMs = () => 600;
   const isAlone = "CASE WHEN current_setting('statement_timeout') = '0' THEN pg_try_advisory_xact_lock(1) END";
   const slow = () => database.query(`SELECT ${isAlone}, pg_sleep(2)`, { effect: "once" });
   assert.deepEqual(await Promise.all([slow(), slow(), slow()]), ["t", "t", "t"]);

@@ -62,7 +62,7 @@ export class PostgresStore implements Store {
   }
 
   protectRenewals(patienceMs: () => number): void {
-    this.database.patienceMs = patienceMs;
+    this.database.maxUrgentWaitMs = patienceMs;
   }
 
   close(): void {

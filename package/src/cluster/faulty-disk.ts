@@ -3,7 +3,7 @@
  * not survive a crash of the machine.
  */
 
-import { type Disk, type DiskFile, type Done, type Got, type OpenMode, unsyncedDisk } from "@quorate/storage";
+import { type Disk, type DiskFile, type Done, type Callback, type OpenMode, unsyncedDisk } from "@quorate/storage";
 
 /** The fault to inject. On a `stalled` disk operations neither succeed nor fail, and on a `full` one writes fail. */
 export type DiskState = "well" | "stalled" | "full";
@@ -19,8 +19,8 @@ export class FaultyDisk implements Disk {
     for (const operation of this.waiting.splice(0)) operation();
   }
 
-  open(path: string, mode: OpenMode, done: Got<DiskFile>): void {
-    const opened: Got<DiskFile> = (error, file) => {
+  open(path: string, mode: OpenMode, done: Callback<DiskFile>): void {
+    const opened: Callback<DiskFile> = (error, file) => {
       done(error, file && new FaultyFile(this, file));
     };
     this.run(() => unsyncedDisk.open(path, mode, opened));
@@ -38,7 +38,7 @@ export class FaultyDisk implements Disk {
     this.change(done, () => unsyncedDisk.makeDirectory(path, done));
   }
 
-  list(path: string, done: Got<readonly string[]>): void {
+  list(path: string, done: Callback<readonly string[]>): void {
     this.run(() => unsyncedDisk.list(path, done));
   }
 
@@ -71,7 +71,7 @@ class FaultyFile implements DiskFile {
     this.file = file;
   }
 
-  read(into: Uint8Array, length: number, position: number, done: Got<number>): void {
+  read(into: Uint8Array, length: number, position: number, done: Callback<number>): void {
     this.disk.run(() => this.file.read(into, length, position, done));
   }
 
@@ -87,7 +87,7 @@ class FaultyFile implements DiskFile {
     this.disk.run(() => this.file.sync(done));
   }
 
-  size(done: Got<number>): void {
+  size(done: Callback<number>): void {
     this.disk.run(() => this.file.size(done));
   }
 

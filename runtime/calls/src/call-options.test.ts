@@ -13,7 +13,7 @@ test("a call with an aborted signal is cancelled before it has any effect", () =
   assert.throws(() => checkCall({ signal: AbortSignal.abort(reason) }), expected);
 });
 
-test("a wrong signal or timeout is the caller's mistake", () => {
+test("an invalid signal or timeout throws a TypeError or a RangeError", () => {
   const check = (options: unknown) => () => checkCall(options as CallOptions);
   for (const options of [{ signal: new AbortController() }, { signal: null }, { timeoutMs: "5" }, { timeout: 5 }]) {
     assert.throws(check(options), TypeError);
@@ -22,7 +22,7 @@ test("a wrong signal or timeout is the caller's mistake", () => {
   checkCall({ timeoutMs: Infinity, signal: undefined });
 });
 
-test("close may be told not to wait", () => {
+test("close accepts a timeout of 0", () => {
   assert.equal(closeTimeout({ timeoutMs: 0 }, 5), 0);
   assert.equal(closeTimeout({}, 5), 5);
   assert.throws(() => closeTimeout({ timeoutMs: -1 }, 5), RangeError);

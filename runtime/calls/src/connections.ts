@@ -4,7 +4,7 @@ import { QuorateError } from "./errors.ts";
 import { type Failover, NodeFailure, type RunOptions } from "./failover.ts";
 import type { Limit } from "./limit.ts";
 
-/** A connection to one node, reduced to what all client protocols have in common. */
+/** An open connection to one node. Each client extends this with what its protocol keeps for each connection. */
 export interface Route {
   readonly connection: {
     readonly isOpen: boolean;
@@ -12,7 +12,7 @@ export interface Route {
      * Closes the connection once its running calls have finished. If this method is absent, the connection is closed
      * immediately when the client moves to another node.
      */
-    retire?(): void;
+    drain?(): void;
     close(): void;
   };
 }
@@ -38,23 +38,23 @@ export class Connections<R extends Route> {
   run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions, limit?: Limit): Promise<T> {
     if (limit !== undefined) return this.runWithin(limit, attempt, options);
     const { deadline = Infinity } = options;
-    if (this.route?.connection.isOpen === false) this.leave(this.route);
+    if (this.route?.connection.isOpen === false) this.failOver(this.route);
     return this.failover.run(async (endpoint) => {
       const route = this.route ?? (await (this.opening ??= this.connect(endpoint)));
       try {
         if (!route.connection.isOpen) throw new NodeFailure("absent", "the connection has ended");
         return await attempt(route, Math.max(1, deadline - performance.now()));
       } catch (error) {
-        if (error instanceof NodeFailure && !error.stays) this.leave(route);
+        if (error instanceof NodeFailure && !error.keepsNode) this.failOver(route);
         throw error;
       }
     }, options);
   }
 
   /** Moves later calls to the next node, unless another call has already given up on this connection. */
-  leave(route: R): void {
+  failOver(route: R): void {
     if (this.route !== route) return;
-    this.failover.leave();
+    this.failover.moveToNext();
     this.replace(route);
   }
 
@@ -62,8 +62,8 @@ export class Connections<R extends Route> {
   replace(route: R): void {
     if (this.route !== route) return;
     this.route = undefined;
-    if (route.connection.retire === undefined) route.connection.close();
-    else route.connection.retire();
+    if (route.connection.drain === undefined) route.connection.close();
+    else route.connection.drain();
   }
 
   /** Closes the connection and stops retrying, so calls that are still waiting fail. */
@@ -103,7 +103,7 @@ export class Connections<R extends Route> {
       },
       (error: unknown): never => {
         this.opening = undefined;
-        this.failover.leave();
+        this.failover.moveToNext();
         throw error;
       },
     );

@@ -15,24 +15,24 @@ function call(effect: RunOptions["effect"], ...nodes: readonly (NodeFailure["typ
   return new Failover(nodes, { advice: "start one" }).run(attempt, { effect });
 }
 
-test("a change is repeated only if it is idempotent or was certainly not executed", async () => {
+test("a write is retried only if it is idempotent or was certainly not executed", async () => {
   assert.equal(await call("once", "absent", "rejected", "serving"), "serving");
   assert.equal(await call("idempotent", "unknown", "serving"), "serving");
   await assert.rejects(call("once", "unknown", "serving"), { outcome: "unknown" });
 });
 
-test("the outcome of a change stays unknown after later rejections", async () => {
+test("the outcome of a write stays unknown after later rejections", async () => {
   await assert.rejects(call("idempotent", "unknown", "rejected"), { outcome: "unknown" });
   await assert.rejects(call("none", "unknown", "rejected"), { outcome: "never" });
 });
 
-test("the error has the reason of a running node, and otherwise the advice", async () => {
+test("the error gives a running node's reason, or the client's advice if no node answers", async () => {
   await assert.rejects(call("none", "rejected", "absent"), { message: "rejected" });
   const message = "no node answers at absent: start one (absent)";
   await assert.rejects(call("none", "absent"), { code: "unavailable", outcome: "never", message });
 });
 
-test("calls that fail together change the node once, and share the next connection", async () => {
+test("concurrent calls fail over only once, and share the new connection", async () => {
   const opened: string[] = [];
   const connections = new Connections(new Failover(["a", "b", "c"]), async (endpoint) => {
     opened.push(endpoint);
@@ -45,7 +45,7 @@ test("calls that fail together change the node once, and share the next connecti
   assert.deepEqual(opened, ["a", "b"]);
 });
 
-test("the client gives up at once if all endpoints use another protocol, and not if one may be a node", async () => {
+test("the client gives up at once if all endpoints use another protocol, but retries if one may be a Quorate node", async () => {
   const foreign = Object.assign(new Error("is this the right port?"), { code: "EPROTONOSUPPORT" });
   const endpoints = ["a:1", "b:1"];
   const asked: string[] = [];

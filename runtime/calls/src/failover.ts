@@ -10,7 +10,7 @@ export interface FailoverOptions {
   /** Whether to begin at a random endpoint, which spreads clients over the nodes. Default: at the first. */
   readonly isRandom?: boolean;
   /** Upper limit for the pause that follows each unsuccessful pass through all endpoints. Default 1 s. */
-  readonly mostPauseMs?: number;
+  readonly maxPauseMs?: number;
   /** Chooses the index of the endpoint that follows a failed one. Default: the next in the list. */
   readonly next?: (index: number) => number;
   /** Advice for the user, which is added to the error message if no node answers. */
@@ -44,7 +44,7 @@ interface FailureOptions {
    * Whether the client should keep using this node despite the failure, for example because the node is the master and
    * is merely overloaded.
    */
-  readonly stays?: boolean;
+  readonly keepsNode?: boolean;
   readonly cause?: unknown;
 }
 
@@ -55,20 +55,20 @@ export class NodeFailure extends Error {
   /** `absent`: no process seems to listen. `rejected`: the request had no effect. `unknown`: it may have been executed. */
   readonly type: "absent" | "rejected" | "unknown";
   readonly isFinal: boolean;
-  readonly stays: boolean;
+  readonly keepsNode: boolean;
 
   constructor(type: NodeFailure["type"], reason: string, options: FailureOptions = {}) {
     super(reason, options);
     this.type = type;
     this.isFinal = options.isFinal ?? false;
-    this.stays = options.stays ?? false;
+    this.keepsNode = options.keepsNode ?? false;
   }
 }
 
 export class Failover {
   readonly endpoints: readonly string[];
-  /** Increases with each change of the current node. */
-  generation = 0;
+  /** How many times the current node has changed. */
+  moves = 0;
   isClosed = false;
   private readonly options: FailoverOptions;
   /** Index of the current node in `endpoints`. */
@@ -98,7 +98,7 @@ export class Failover {
     const { effect, deadline = Infinity, signal } = options;
     let failures: Failures | undefined;
     while (!this.isClosed) {
-      const { current, generation } = this;
+      const { current, moves } = this;
       try {
         return await attempt(current, Math.max(1, deadline - performance.now()));
       } catch (error) {
@@ -108,7 +108,7 @@ export class Failover {
         options.onFailure?.(this.errorAfter(failures, options));
         // Move to the next node even if this call gives up now. Otherwise the next call would wait for the same failed
         // node.
-        if (!error.stays) this.leave(generation);
+        if (!error.keepsNode) this.moveToNext(moves);
       }
       const isOver =
         (effect === "once" && failures.outcome === "unknown") ||
@@ -125,22 +125,22 @@ export class Failover {
   }
 
   /**
-   * Moves on to the next node. Does nothing if `generation` is out of date, which means that another call has already
+   * Moves on to the next node. Does nothing if `moves` is out of date, which means that another call has already
    * moved on.
    */
-  leave(generation: number = this.generation): void {
-    if (generation !== this.generation) return;
+  moveToNext(moves: number = this.moves): void {
+    if (moves !== this.moves) return;
     this.prefer(this.options.next?.(this.index) ?? (this.index + 1) % this.endpoints.length);
   }
 
   /** Makes the endpoint with this index the current one. */
   prefer(index: number): void {
     this.index = index;
-    this.generation++;
+    this.moves++;
   }
 
   backoff(): Backoff {
-    return new Backoff(this.endpoints.length, this.options.mostPauseMs);
+    return new Backoff(this.endpoints.length, this.options.maxPauseMs);
   }
 
   /** Prevents any further attempt from starting. */

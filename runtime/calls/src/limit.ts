@@ -22,10 +22,10 @@ export interface LimitOptions {
   readonly late?: (code: "busy" | "unavailable", reason: string, outcome: CallOutcome) => QuorateError;
 }
 
-/** The longest time that one attempt waits for its answer. Neither timers nor gRPC accept much more than this day. */
-const MOST_ATTEMPT_MS = 86_400_000;
+/** The longest time that one attempt waits for its answer. It is one day, as timers and gRPC accept little more. */
+const MAX_ATTEMPT_MS = 86_400_000;
 /** Without a timeout, the first attempt waits this long, and each further attempt waits this much longer. */
-const ENDLESS_STEP_MS = 3000;
+const ATTEMPT_STEP_MS = 3000;
 /** A request that is safe to repeat gets this many attempts within its timeout. */
 const ATTEMPTS = 3;
 
@@ -72,7 +72,7 @@ export class Limit {
   leaving: Promise<unknown> | undefined;
   private readonly controller = new AbortController();
   private readonly options: LimitOptions;
-  private readonly given: AbortSignal | undefined;
+  private readonly callerSignal: AbortSignal | undefined;
   private timer: ReturnType<typeof startTimer>;
 
   /** Starts the timeout. The caller must call {@link end} afterwards. */
@@ -80,8 +80,8 @@ export class Limit {
     this.signal = this.controller.signal;
     this.timeoutMs = timeoutMs;
     this.options = options;
-    this.given = signal;
-    this.timer = startTimer(timeoutMs ?? Infinity, () => this.stop(this.lateError()), options.timers);
+    this.callerSignal = signal;
+    this.timer = startTimer(timeoutMs ?? Infinity, () => this.stop(this.timeoutError()), options.timers);
     for (const each of [signal, options.parent]) if (each !== undefined) listenersOf(each).add(this.onAbort);
     this.onAbort();
   }
@@ -133,7 +133,8 @@ export class Limit {
   /** Removes the timer and the listeners. The signal no longer aborts after that. */
   end(): void {
     this.endTimeout();
-    for (const each of [this.given, this.options.parent]) if (each !== undefined) stopListening(each, this.onAbort);
+    for (const each of [this.callerSignal, this.options.parent])
+      if (each !== undefined) stopListening(each, this.onAbort);
   }
 
   private get outcome(): CallOutcome {
@@ -142,7 +143,7 @@ export class Limit {
 
   private readonly onAbort = (): void => {
     const { parent } = this.options;
-    if (this.given?.aborted === true) this.stop(cancelled(this.given, this.outcome));
+    if (this.callerSignal?.aborted === true) this.stop(cancelled(this.callerSignal, this.outcome));
     else if (parent?.aborted === true)
       this.stop(this.writes > 0 && hasCode(parent.reason, "closed") ? closed("unknown") : parent.reason);
   };
@@ -152,7 +153,7 @@ export class Limit {
     this.controller.abort(reason);
   }
 
-  private lateError(): QuorateError {
+  private timeoutError(): QuorateError {
     const { lock, late = (...error) => new QuorateError(...error) } = this.options;
     if (this.isBusy) return late("busy", `another process holds ${lock} after ${this.timeoutMs} ms`, "never");
     return late("unavailable", this.failure ?? `no answer within ${this.timeoutMs} ms`, this.outcome);
@@ -189,6 +190,6 @@ export function requestMs(clientMs: number, limit: Limit | undefined): number {
  * @param attempt - The attempt's number, counted from 1.
  */
 export function attemptMs(timeoutMs: number, leftMs: number, mayRepeat: boolean, attempt: number): number {
-  const shareMs = timeoutMs === Infinity ? ENDLESS_STEP_MS * attempt : timeoutMs / ATTEMPTS;
-  return Math.min(leftMs, mayRepeat ? shareMs : MOST_ATTEMPT_MS, MOST_ATTEMPT_MS);
+  const shareMs = timeoutMs === Infinity ? ATTEMPT_STEP_MS * attempt : timeoutMs / ATTEMPTS;
+  return Math.min(leftMs, mayRepeat ? shareMs : MAX_ATTEMPT_MS, MAX_ATTEMPT_MS);
 }

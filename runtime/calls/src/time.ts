@@ -31,12 +31,12 @@ export function pause(ms: number, { signal, isBackground }: PauseOptions = {}, t
  */
 export class Backoff {
   private readonly endpoints: number;
-  private readonly mostMs: number;
+  private readonly maxMs: number;
   private attempts = 0;
 
-  constructor(endpoints: number, mostMs: number = MOST_MS) {
+  constructor(endpoints: number, maxMs: number = MAX_PAUSE_MS) {
     this.endpoints = endpoints;
-    this.mostMs = mostMs;
+    this.maxMs = maxMs;
   }
 
   reset(): void {
@@ -46,10 +46,10 @@ export class Backoff {
   async wait(options?: PauseOptions): Promise<void> {
     if (++this.attempts % this.endpoints !== 0) return;
     const round = this.attempts / this.endpoints;
-    const longest = Math.min(this.mostMs, LEAST_MS * 2 ** round);
+    const longest = Math.min(this.maxMs, BASE_PAUSE_MS * 2 ** round);
     await pause(longest * (0.5 + Math.random() / 2), options);
   }
 }
 
-const LEAST_MS = 25;
-const MOST_MS = 1000;
+const BASE_PAUSE_MS = 25;
+const MAX_PAUSE_MS = 1000;

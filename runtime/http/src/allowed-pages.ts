@@ -16,7 +16,7 @@ export interface AllowedPages {
    * Whether to also allow pages that come from this server's host but another port, such as an application's
    * development server. Use this only behind a `router`, which verifies the request's `Host` header.
    */
-  readonly ofOwnHost?: boolean;
+  readonly allowsOwnHost?: boolean;
   /** Whether to also allow browser extensions, such as wallets. */
   readonly extensions?: boolean;
   /** Advice that is appended to the refusal message, such as the name of the setting that would allow the page. */
@@ -31,11 +31,11 @@ const EXTENSION = /^(chrome|moz|safari-web)-extension:\/\//;
  */
 export function pageRefusal(
   { headers: { origin, host = "" } }: Pick<IncomingMessage, "headers">,
-  { origins, ofOwnHost = false, extensions = false, remedy }: AllowedPages,
+  { origins, allowsOwnHost = false, extensions = false, remedy }: AllowedPages,
 ): string | undefined {
   if (origin === undefined || origins === "*" || origins.includes(origin)) return undefined;
   if (extensions && EXTENSION.test(origin)) return undefined;
-  if (ofOwnHost && isSameHost(hostOf(origin), hostOf(`http://${host}`))) return undefined;
+  if (allowsOwnHost && isSameHost(hostOf(origin), hostOf(`http://${host}`))) return undefined;
   return `web pages from ${origin} are not allowed: ${remedy}`;
 }
 

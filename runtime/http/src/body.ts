@@ -10,7 +10,7 @@ import { type HttpResponse, json } from "./response.ts";
 export type Body<T> = { readonly value: T } | { readonly refusal: HttpResponse };
 
 /** The reason why a body was not read, with its HTTP status. */
-export interface Unread {
+export interface BodyFailure {
   readonly status: number;
   readonly error: string;
 }
@@ -29,7 +29,7 @@ const SHORT_BYTES = 16 << 10;
  * uploads that are not collected in memory.
  */
 const LONG_MS = 10_000;
-const ABORTED: Unread = { status: 400, error: "the client has aborted the request" };
+const ABORTED: BodyFailure = { status: 400, error: "the client has aborted the request" };
 
 /** The memory budget for partly received bodies, shared by all ports of the process. */
 const partial = new SharedBudget(budgetBytes(256 << 20));
@@ -54,7 +54,7 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
 }
 
 /** Reads a body of any content type as UTF-8 text. */
-export async function readText(request: IncomingMessage, maxBytes: number): Promise<string | Unread> {
+export async function readText(request: IncomingMessage, maxBytes: number): Promise<string | BodyFailure> {
   const body = await readBytes(request, maxBytes);
   return Buffer.isBuffer(body) ? body.toString("utf8") : body;
 }
@@ -67,7 +67,7 @@ export function readBytes(
   request: IncomingMessage,
   maxBytes: number,
   longMs: number = LONG_MS,
-): Promise<Buffer | Unread> {
+): Promise<Buffer | BodyFailure> {
   if (request.destroyed) return Promise.resolve(ABORTED);
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -81,7 +81,7 @@ export function readBytes(
       held = 0;
       chunks.length = 0;
     };
-    const finish = (result: Buffer | Unread): void => {
+    const finish = (result: Buffer | BodyFailure): void => {
       release();
       resolve(result);
     };

@@ -45,7 +45,7 @@ test("a token that was replaced, is empty, or is readable for all is not accepte
   assert.throws(() => operatorHeaders("127.0.0.1:7000", file), /all users of this machine have access/);
 });
 
-test("only a token that was named is sent to other machines", () => {
+test("a token is sent to another machine only if its file was given explicitly", () => {
   const headers = { [OPERATOR_HEADER]: readOperatorToken(file) };
   assert.deepEqual(operatorHeaders("127.0.0.1:7000"), headers);
   assert.deepEqual(operatorHeaders("127.0.0.1.example:7000"), {});

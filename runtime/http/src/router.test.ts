@@ -49,7 +49,7 @@ test("requests are routed by path and method", async (t) => {
   assert.deepEqual([broken.status, await broken.json()], [500, { error: "no greeting today" }]);
 });
 
-test("a route for any method takes what others leave, also of other sites", async (t) => {
+test("a route with the method ANY gets the requests that no other route matches, even cross-site ones", async (t) => {
   const routes = new Map<string, Route>([
     ["/a/exact", { method: "POST", answer: () => json(200, "exact") }],
     ["/a/**", { method: "ANY", answer: () => json(200, "below") }],
@@ -100,7 +100,7 @@ test("requests from pages of other sites are rejected, also with DNS rebinding",
   assert.equal(await statusWith({ host: "evil.example", origin: "http://evil.example" }), 403);
 });
 
-test("a response needs room among the unread ones until it is sent", async (t) => {
+test("a response counts against the memory budget until it is sent", async (t) => {
   const route: Route = { method: "GET", answer: ({ url }) => json(200, "x".repeat(Number(url!.slice(1)))) };
   const handler = router({ routes: () => new Map([["/*", route]]), unreadBytes: 250_000 });
   const port = new HttpPort({ handler });

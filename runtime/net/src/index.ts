@@ -22,7 +22,7 @@ export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
 export { type Listener, ListenError, listenersAt, netOptions } from "./listener.ts";
 export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
-export { type Incoming, originOf, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
+export { type Incoming, networkOf, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export { type Attempt, isName, resolver, SLOW_LOOKUP } from "./resolver.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
@@ -30,9 +30,9 @@ export { budgetBytes, heapPart, memoryBytes, stateMemoryBytes } from "./memory.t
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,
-  hasLeftHandshake,
+  isClosedInHandshake,
   isTlsHello,
-  LEFT_HANDSHAKE,
+  CLOSED_IN_HANDSHAKE,
   NOT_ALLOWED,
   NOT_TLS_HERE,
   REVOKED,

@@ -37,7 +37,7 @@ function ask(socket: net.Socket): Promise<string> {
   return text(socket).catch(() => "");
 }
 
-test("each address of a port has TLS, none, or what its client chooses", async (t) => {
+test("each listener of a port requires TLS, has none, or lets the client choose", async (t) => {
   const credentials = localCredentials();
   const port = echo(t, credentials);
   const answers = [];
@@ -100,7 +100,7 @@ test("a socket with a long path also works without /proc, as on macOS and Window
   assert.equal(await ask(net.connect(options)), "plain hello");
 });
 
-test("a client with a trusted certificate is served only after a further check", async (t) => {
+test("a client with a trusted certificate is served only after checkClient has accepted it", async (t) => {
   const credentials = localCredentials();
   const faults = [undefined, "not this one"];
   const checkClient = async () => faults.shift();
@@ -109,7 +109,7 @@ test("a client with a trusted certificate is served only after a further check",
   assert.equal(await ask(tls.connect({ ...address, ...credentials })), "");
 });
 
-test("a self-signed certificate has its names and its end", async (t) => {
+test("a self-signed certificate has the given names and expiry date", async (t) => {
   const until = new Date("2071-02-03T04:05:06Z");
   const identity = selfSigned("test", ["a.example", "127.0.0.1", "fe80::1:20"], until);
   const certificate = new X509Certificate(identity.cert);

@@ -17,11 +17,11 @@ const AMPLE_BYTES = 4 * 2 ** 30;
  * Caches and buffers never shrink below this fraction of their full size, because ordinary requests would no longer
  * fit.
  */
-const LEAST_PART = 1 / 8;
+const MIN_FRACTION = 1 / 8;
 
 /** The size of a cache or a shared buffer: `fullBytes`, or less in proportion if the process has little memory. */
 export function budgetBytes(fullBytes: number, memory: number = memoryBytes()): number {
-  return Math.floor(fullBytes * Math.min(1, Math.max(LEAST_PART, memory / AMPLE_BYTES)));
+  return Math.floor(fullBytes * Math.min(1, Math.max(MIN_FRACTION, memory / AMPLE_BYTES)));
 }
 
 /** Memory that a node needs beside its state. */

@@ -7,7 +7,7 @@ const INTERVAL_MS = 60_000;
 /**
  * At most this many different warnings are logged in a minute, so that peers can fill neither the memory nor the disk.
  */
-const REMEMBERED = 1000;
+const MAX_ENTRIES = 1000;
 
 export type LogWarning = (from: string, text: string, cause?: unknown) => void;
 
@@ -40,7 +40,7 @@ export class PeerWarnings {
     // Delete the entry so that it is re-inserted at the end. The map then stays ordered from oldest to newest.
     this.logged.delete(key);
     const [oldest] = this.logged;
-    if (this.logged.size >= REMEMBERED && oldest !== undefined) {
+    if (this.logged.size >= MAX_ENTRIES && oldest !== undefined) {
       // The table of recent warnings is full. Drop this warning unless the oldest entry has expired and can make room.
       // This caps the log rate even if every warning has a different address or text.
       if (now - oldest[1] < INTERVAL_MS) return;

@@ -11,7 +11,7 @@ import { NEEDS_SHELL } from "@quorate/testkit/platform";
 import type { Address } from "./address.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
 import { ListenError } from "./listener.ts";
-import { type Incoming, originOf, Port, type PortOptions } from "./port.ts";
+import { type Incoming, networkOf, Port, type PortOptions } from "./port.ts";
 
 const { ca, cert, key } = localCredentials();
 
@@ -143,9 +143,9 @@ test("connections beyond the limit of an address are refused if all others have 
 
 test("the hosts of an IPv6 network share a limit, unless addresses are counted exactly", () => {
   const hosts = ["2001:db8::1", "2001:db8::2:3", "2001:db8:0:1::1", "::ffff:10.0.0.1"];
-  const shared = new Set(hosts.map((host) => originOf(host, false)));
+  const shared = new Set(hosts.map((host) => networkOf(host, false)));
   assert.equal(shared.size, 3);
-  assert.equal(new Set(hosts.map((host) => originOf(host, true))).size, 4);
+  assert.equal(new Set(hosts.map((host) => networkOf(host, true))).size, 4);
 });
 
 test("an address's network does not depend on where its zeros are abbreviated, or on its zone", () => {
@@ -157,7 +157,7 @@ test("an address's network does not depend on where its zeros are abbreviated, o
     ["10.0.0.1", "10.0.0.1", "::ffff:10.0.0.1"],
     ["", undefined],
   ]) {
-    for (const host of hosts) assert.equal(originOf(host), origin, host);
+    for (const host of hosts) assert.equal(networkOf(host), origin, host);
   }
 });
 

@@ -22,7 +22,7 @@ import { connectionDescriptors } from "./descriptors.ts";
 import { bind, type Listener } from "./listener.ts";
 import type { PeerWarnings } from "./peer-warnings.ts";
 import { type CheckClient, RenewableTls } from "./renewable-tls.ts";
-import { carrier, endpoint, REVOKED, watchHandshakes } from "./tls-faults.ts";
+import { tcpSocketOf, endpoint, REVOKED, watchHandshakes } from "./tls-faults.ts";
 
 export interface PortLimits {
   /** Maximum number of open connections. Default 10,000. */
@@ -177,7 +177,7 @@ export class Port {
     const { alpnProtocols } = this.options;
     const options = { ...(alpnProtocols && { ALPNProtocols: alpnProtocols }), ...tls.options };
     const server = createTlsServer(options, (socket) => {
-      const connection = this.open.get(carrier(socket));
+      const connection = this.open.get(tcpSocketOf(socket));
       if (connection === undefined) socket.destroy();
       else if (tls.refuses(socket)) this.refuse(connection, REVOKED);
       else {
@@ -200,7 +200,7 @@ export class Port {
         else if (isUntrusted(socket)) this.refuse(connection, "closed: a trusted CA was removed");
       }
     });
-    server.on("tlsClientError", (_error, socket) => carrier(socket).destroy());
+    server.on("tlsClientError", (_error, socket) => tcpSocketOf(socket).destroy());
     watchHandshakes(server, (from, fault) => this.warn(from, fault));
     return server;
   }
@@ -209,7 +209,7 @@ export class Port {
     tcp.on("error", () => tcp.destroy());
     tcp.setKeepAlive(true, KEEPALIVE_MS);
     // Read the remote address now, because it is no longer available once the connection has closed.
-    const network = originOf(tcp.remoteAddress, this.limits.exactAddresses);
+    const network = networkOf(tcp.remoteAddress, this.limits.exactAddresses);
     if (!this.makeRoom(network)) {
       this.refused++;
       this.warn(endpoint(tcp), "refused: too many connections");
@@ -329,7 +329,7 @@ export class Port {
  * Returns the key under which a client's connections are counted: its IPv4 address, or the first 64 bits of its IPv6
  * address, because one client may own a whole /64 network.
  */
-export function originOf(address: string | undefined, isExact: boolean = false): string {
+export function networkOf(address: string | undefined, isExact: boolean = false): string {
   const host = unmapped(address);
   const ip = isExact || !host.includes(":") ? undefined : parseIp(host);
   return ip?.toNormalizedString().split(":", 4).join(":") ?? host;

@@ -31,12 +31,12 @@ export const SLOW_LOOKUP = "ERR_SLOW_LOOKUP";
 /** The outcome of a look-up is reused for this long, so that rapid retries do not flood the name server. */
 const FRESH_MS = 1000;
 /** How long a caller waits for a new DNS look-up before falling back to the previous result. */
-const PATIENCE_MS = 250;
+const REFRESH_WAIT_MS = 250;
 /**
  * Maximum number of cached host names, and of cached `name:port` destinations. A limit is needed because some names
  * come from the network.
  */
-const REMEMBERED = 4096;
+const MAX_ENTRIES = 4096;
 
 /** What is known about one name. */
 class Name {
@@ -66,7 +66,7 @@ export class Resolver {
   private readonly destinations = new Map<string, Destination>();
   private readonly lookUp: LookUp;
 
-  constructor(lookUp: LookUp = askSystem) {
+  constructor(lookUp: LookUp = systemLookUp) {
     this.lookUp = lookUp;
   }
 
@@ -79,7 +79,7 @@ export class Resolver {
     const name = remember(this.names, host, () => new Name());
     if (name.endedAt === undefined) await this.refresh(host, name);
     else if (performance.now() - name.endedAt >= FRESH_MS) {
-      await atMost(PATIENCE_MS, this.refresh(host, name));
+      await atMost(REFRESH_WAIT_MS, this.refresh(host, name));
     }
     if (name.addresses.length === 0) throw name.failure ?? new Error(`${host} has no address`);
     return name.addresses;
@@ -209,7 +209,7 @@ export function isName(host: string): boolean {
   return isIP(host) === 0 && socketPath({ host }) === undefined;
 }
 
-function askSystem(name: string): Promise<readonly string[]> {
+function systemLookUp(name: string): Promise<readonly string[]> {
   // As `net.connect` does, this asks only for the families that the machine can use.
   const hints = process.platform === "win32" ? 0 : dns.ADDRCONFIG;
   return new Promise((resolve, reject) => {
@@ -225,7 +225,7 @@ function remember<T>(entries: Map<string, T>, key: string, create: () => T): T {
   const entry = entries.get(key) ?? create();
   entries.delete(key);
   entries.set(key, entry);
-  if (entries.size > REMEMBERED) entries.delete(entries.keys().next().value!);
+  if (entries.size > MAX_ENTRIES) entries.delete(entries.keys().next().value!);
   return entry;
 }
 

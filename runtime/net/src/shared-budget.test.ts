@@ -10,7 +10,7 @@ function exhaust(budget: SharedBudget): number {
   return held;
 }
 
-test("each user leaves a part of the budget to the next", () => {
+test("no user of a shared budget can take all that is left", () => {
   const budget = new SharedBudget(1000);
   assert.equal(exhaust(budget), 500);
   assert.equal(exhaust(budget), 250);

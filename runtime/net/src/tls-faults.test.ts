@@ -3,7 +3,7 @@ import { Socket } from "node:net";
 import { test } from "node:test";
 import { createServer } from "node:tls";
 
-import { isTlsHello, LEFT_HANDSHAKE, tlsFault, watchHandshakes } from "./tls-faults.ts";
+import { isTlsHello, CLOSED_IN_HANDSHAKE, tlsFault, watchHandshakes } from "./tls-faults.ts";
 
 function coded(code: string, more: object = {}): Error {
   return Object.assign(new Error("of OpenSSL"), { code }, more);
@@ -50,7 +50,7 @@ test("a ClientHello is recognised, and the preface of HTTP/2 is not one", () => 
   assert.ok(!isTlsHello(Buffer.alloc(0)));
 });
 
-test("a peer that leaves a handshake is suspected of rejecting the certificate only when it does so again", (t) => {
+test("a peer that abandons a handshake is suspected of rejecting the certificate only when it does so again", (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
   const server = createServer();
@@ -58,6 +58,6 @@ test("a peer that leaves a handshake is suspected of rejecting the certificate o
   watchHandshakes(server, (_from, fault) => faults.push(fault));
   // First a process with two connections is killed. Much later another process is killed, and then a client retries.
   for (now of [0, 1, 600_000, 601_000]) server.emit("tlsClientError", coded("ECONNRESET"), new Socket());
-  assert.deepEqual(faults.slice(0, 3), [LEFT_HANDSHAKE, LEFT_HANDSHAKE, LEFT_HANDSHAKE]);
+  assert.deepEqual(faults.slice(0, 3), [CLOSED_IN_HANDSHAKE, CLOSED_IN_HANDSHAKE, CLOSED_IN_HANDSHAKE]);
   assert.match(faults[3]!, /again: it may not accept this end's certificate/);
 });

@@ -20,7 +20,7 @@ export const CLOSED_WITHOUT_ANSWER = {
  * Explains that the other end closed the connection in the middle of the TLS handshake. That need not be a TLS problem,
  * because the other process may simply have been killed.
  */
-export const LEFT_HANDSHAKE = "it closed the connection during the TLS handshake";
+export const CLOSED_IN_HANDSHAKE = "it closed the connection during the TLS handshake";
 
 /** The other end started a TLS handshake at a port without TLS. */
 export const NOT_TLS_HERE = "it uses TLS, which is not configured here";
@@ -89,7 +89,7 @@ const SAME_END_MS = 200;
 /** If a host abandons a second TLS handshake within this time, a client is retrying, which points to a real problem. */
 const RETRY_MS = 60_000;
 /** Maximum number of hosts whose last abandoned handshake is remembered. */
-const LEAVERS = 1000;
+const MAX_HOSTS = 1000;
 
 /**
  * Calls `onFault` with the client's `host:port` for each failed TLS handshake on `server`.
@@ -102,14 +102,14 @@ export function watchHandshakes(server: Server, onFault: (from: string, fault: s
   const leftAt = new Map<string | undefined, number>();
   const explainLeaving = (host: string | undefined): string => {
     const sinceMs = performance.now() - (leftAt.get(host) ?? -Infinity);
-    if (sinceMs < SAME_END_MS) return LEFT_HANDSHAKE;
-    if (leftAt.size >= LEAVERS) leftAt.clear();
+    if (sinceMs < SAME_END_MS) return CLOSED_IN_HANDSHAKE;
+    if (leftAt.size >= MAX_HOSTS) leftAt.clear();
     leftAt.set(host, performance.now());
-    if (sinceMs > RETRY_MS) return LEFT_HANDSHAKE;
-    return `${LEFT_HANDSHAKE} again: it may not accept this end's certificate`;
+    if (sinceMs > RETRY_MS) return CLOSED_IN_HANDSHAKE;
+    return `${CLOSED_IN_HANDSHAKE} again: it may not accept this end's certificate`;
   };
   server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-    const tcp = carrier(socket);
+    const tcp = tcpSocketOf(socket);
     const hasLeft = codeOf(error) === "ECONNRESET";
     const fault = tlsFault(error, socket);
     onFault(endpoint(tcp), fault ?? (hasLeft ? explainLeaving(tcp.remoteAddress) : error.message));
@@ -117,7 +117,7 @@ export function watchHandshakes(server: Server, onFault: (from: string, fault: s
 }
 
 /** Whether a client's error says that the server closed the connection before the TLS handshake was complete. */
-export function hasLeftHandshake(error: unknown): boolean {
+export function isClosedInHandshake(error: unknown): boolean {
   return isError(error) && error.message.includes("before secure TLS connection");
 }
 
@@ -130,7 +130,7 @@ export function endpoint(socket: Socket): string {
 }
 
 /** The TCP connection below TLS, which Node keeps in an undocumented field. */
-export function carrier(socket: Socket): Socket {
+export function tcpSocketOf(socket: Socket): Socket {
   const { _parent: below } = socket as { readonly _parent?: unknown };
   return below instanceof Socket ? below : socket;
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Turn } from "./turn.ts";
 
-test("a step's write runs in the same iteration, and only a further step or a write's write needs another", () => {
+test("a write that a step schedules runs in the same turn, while other nested callbacks wait for the next one", () => {
   const iterations: (() => void)[] = [];
   const turn = new Turn((run) => iterations.push(run));
   const done: string[] = [];

@@ -86,9 +86,9 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
   // Managed services hand out addresses that demand TLS. The option meets that demand, because it always verifies the server.
   if (tls !== undefined && /^(require|verify-ca|verify-full)$/.test(url.searchParams.get("sslmode") ?? ""))
     url.searchParams.delete("sslmode");
-  const rival = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
-  if (tls !== undefined && rival !== undefined)
-    throw new TypeError(`give either the tls option or ${rival} in the address`);
+  const conflicting = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
+  if (tls !== undefined && conflicting !== undefined)
+    throw new TypeError(`give either the tls option or ${conflicting} in the address`);
   return serverOfUrl(url, tls);
 }
 

@@ -30,7 +30,7 @@ import { Connection, loadDriver, type Wait } from "./connection.ts";
 import { loginFailure, queryFailure, sqlStateOf } from "./failures.ts";
 import { Pool, type PoolSize } from "./pool.ts";
 import { firstUseStatement, OUTDATED, schemaAdvice, type Tables } from "./tables.ts";
-import { Turns } from "./turns.ts";
+import { Semaphore } from "./semaphore.ts";
 
 export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground" | "signal"> {
   /** The signal and the timeout of the application's call, if it has any. */
@@ -54,27 +54,27 @@ interface Query {
   /** Whether the server has cancelled an attempt because of its time limit. */
   wasCancelled: boolean;
   /** Whether a second connection was served while the last attempt ran. Behind a pooler, a successful login would not prove that. */
-  hadCompany: boolean;
+  hadSecondConnection: boolean;
 }
 
-const BEGIN = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
+const SET_TRANSACTION = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 /**
- * Takes the place of {@link BEGIN} before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION`
+ * Takes the place of {@link SET_TRANSACTION} before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION`
  * with a warning.
  */
 const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
 /** How many queries are under way at once, besides an urgent one. Those that pause before a retry count too. */
-const QUERIES = 3;
+const MAX_QUERIES = 3;
 const SIZE: PoolSize = { connections: 2, slowMs: 250 };
 /** The longest time limit of a first attempt. It is short, because a statement that exceeds it has to start again. */
 const FIRST_LIMIT_MS = 1000;
 /** How long we wait for the server to report that it has cancelled a statement. Giving up costs the connection, which locks may need. */
-const REPORT_MS = 1000;
+const CANCEL_GRACE_MS = 1000;
 /** An unused listening connection is tested at this interval, because nothing else would reveal that it is half-open. */
 const HEARTBEAT_MS = 30_000;
 const PROBE_WAIT = { timeoutMs: 10_000, isBackground: true };
 /** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
-const MISSING = new Set(["3F000", "42P01", "42883", OUTDATED]);
+const MISSING_TABLES = new Set(["3F000", "42P01", "42883", OUTDATED]);
 const NO_PRIVILEGE = "42501";
 const CANCELLED = "57014";
 
@@ -83,11 +83,11 @@ export class Database {
    * Returns for how many milliseconds other statements may keep an urgent query waiting, or Infinity while nothing is at stake.
    * Statements with a `parameter` ignore it.
    */
-  patienceMs = (): number => Infinity;
+  maxUrgentWaitMs = (): number => Infinity;
   private readonly tables: Tables;
   private readonly timeoutMs: number;
   private readonly failover: Failover;
-  private readonly turns = new Turns(QUERIES);
+  private readonly permits = new Semaphore(MAX_QUERIES);
   /** All connections, including those that are still logging in. */
   private readonly connections = new Set<Connection>();
   private readonly pools = new Map<string, Pool>();
@@ -98,7 +98,7 @@ export class Database {
   /** What `listen` was asked for. It is undefined again once we have found a pooler. */
   private subscription: { readonly channel: string; readonly onHint: (payload?: string) => void } | undefined;
   /** Aborts when the last listening connection has ended. */
-  private hearing = new AbortController();
+  private listenersClosed = new AbortController();
   /** Why the latest attempt has failed, if it has. It explains the timeout of a query that never had its turn. */
   private failure: string | undefined;
 
@@ -135,7 +135,7 @@ export class Database {
       const leftMs = Math.max(1, deadline - performance.now());
       return { timeoutMs: isUrgent ? timeoutMs : attemptMs(timeoutMs, leftMs, mayRepeat, attempts), isBackground };
     };
-    const query = { statements, options, waitOf, wasCancelled: false, hadCompany: false };
+    const query = { statements, options, waitOf, wasCancelled: false, hadSecondConnection: false };
     const attempt = async (endpoint: string): Promise<string | undefined> => {
       attempts++;
       try {
@@ -145,13 +145,13 @@ export class Database {
         this.failure = error.message;
         if (!isUrgent) throw error;
         // A retry within this query would go to whichever server the other queries have moved to meanwhile.
-        if (error.stays) throw new QuorateError("unavailable", error.message);
+        if (error.keepsNode) throw new QuorateError("unavailable", error.message);
         throw new NodeFailure(error.type, error.message, { isFinal: true });
       } finally {
         if (limit !== undefined) limit.failure = this.failure;
       }
     };
-    if (!isUrgent && !(await this.turns.begin({ timeoutMs, isBackground }))) {
+    if (!isUrgent && !(await this.permits.acquire({ timeoutMs, isBackground }))) {
       throw new QuorateError(
         "unavailable",
         this.failure ?? `PostgreSQL was busy with earlier calls for ${timeoutMs} ms`,
@@ -162,7 +162,7 @@ export class Database {
       this.returnToPrimary();
       return await this.failover.run(attempt, { effect, deadline, isBackground, signal });
     } finally {
-      if (!isUrgent) this.turns.end();
+      if (!isUrgent) this.permits.release();
     }
   }
 
@@ -175,14 +175,14 @@ export class Database {
     const backoff = this.failover.backoff();
     void detached(async () => {
       while (!this.failover.isClosed && this.subscription !== undefined) {
-        this.hearing = new AbortController();
+        this.listenersClosed = new AbortController();
         if (!this.isListening || performance.now() - (this.answered?.at ?? -Infinity) >= HEARTBEAT_MS) {
           this.returnToPrimary();
           await this.probe(this.pools.get(this.failover.current)!);
         }
         if (this.isListening) {
           backoff.reset();
-          await pause(HEARTBEAT_MS, { signal: this.hearing.signal, isBackground: true });
+          await pause(HEARTBEAT_MS, { signal: this.listenersClosed.signal, isBackground: true });
         }
         if (!this.isListening) await backoff.wait({ isBackground: true });
       }
@@ -214,39 +214,39 @@ export class Database {
     const onSlow = async (): Promise<void> => {
       // A slow statement endangers renewals, and holds back its connection's notifications.
       if (runsUntil === Infinity && this.subscription === undefined) return;
-      if ((await this.probe(pool)) && performance.now() < runsUntil) query.hadCompany = true;
+      if ((await this.probe(pool)) && performance.now() < runsUntil) query.hadSecondConnection = true;
     };
     const borrower = { isUrgent, onSlow: isUrgent ? undefined : () => void onSlow() };
-    const connection = await pool.take(borrower, query.waitOf(true));
+    const connection = await pool.acquire(borrower, query.waitOf(true));
     try {
       const limitMs = isUrgent ? Infinity : this.timeLimit(pool, connection, query);
       runsUntil = performance.now() + limitMs;
-      query.hadCompany = false;
+      query.hadSecondConnection = false;
       const send = (): Promise<string | undefined> => this.send(pool, connection, query, limitMs);
       const answer = await (limit === undefined ? send() : limit.attempt(effect !== "none", send));
       this.onAnswer(pool);
       return answer;
     } finally {
-      pool.giveBack(connection);
+      pool.release(connection);
     }
   }
 
   /** Returns after how many milliseconds the server has to cancel an attempt that is not urgent. */
-  private timeLimit(pool: Pool, connection: Connection, { wasCancelled, hadCompany }: Query): number {
-    const patienceMs = this.patienceMs();
-    if (patienceMs === Infinity) return Infinity;
-    if (!wasCancelled) return Math.min(patienceMs, FIRST_LIMIT_MS);
-    return hadCompany && pool.reserve(connection) ? Infinity : patienceMs;
+  private timeLimit(pool: Pool, connection: Connection, { wasCancelled, hadSecondConnection }: Query): number {
+    const maxUrgentWaitMs = this.maxUrgentWaitMs();
+    if (maxUrgentWaitMs === Infinity) return Infinity;
+    if (!wasCancelled) return Math.min(maxUrgentWaitMs, FIRST_LIMIT_MS);
+    return hadSecondConnection && pool.reserve(connection) ? Infinity : maxUrgentWaitMs;
   }
 
   private async send(pool: Pool, connection: Connection, query: Query, limitMs: number): Promise<string | undefined> {
     const { statements, options } = query;
     const { effect, onSend, parameter } = options;
-    let [begin, wait] = [BEGIN, query.waitOf(effect !== "once")];
+    let [begin, wait] = [SET_TRANSACTION, query.waitOf(effect !== "once")];
     if (limitMs < Infinity) {
       const cancelMs = Math.ceil(Math.min(limitMs, wait.timeoutMs));
       begin += `; SET LOCAL statement_timeout = ${cancelMs}`;
-      wait = { ...wait, timeoutMs: Math.max(wait.timeoutMs, cancelMs + REPORT_MS) };
+      wait = { ...wait, timeoutMs: Math.max(wait.timeoutMs, cancelMs + CANCEL_GRACE_MS) };
     }
     const run = (): Promise<string | undefined> => {
       onSend?.();
@@ -256,15 +256,15 @@ export class Database {
     };
     try {
       return await run().catch(async (error: unknown) => {
-        if (this.hasSeenTables || !MISSING.has(sqlStateOf(error))) throw error;
-        await connection.query(`${BEGIN}; ${firstUseStatement(this.tables)}`, wait);
+        if (this.hasSeenTables || !MISSING_TABLES.has(sqlStateOf(error))) throw error;
+        await connection.query(`${SET_TRANSACTION}; ${firstUseStatement(this.tables)}`, wait);
         return run();
       });
     } catch (error) {
       if (sqlStateOf(error) === CANCELLED && limitMs < Infinity) {
         query.wasCancelled = true;
         const reason = `a slow statement was cancelled, because this client needs its connection to renew its locks: allow it a second connection, or raise ttlMs`;
-        throw new NodeFailure("rejected", `PostgreSQL at ${pool.endpoint}: ${reason}`, { stays: true });
+        throw new NodeFailure("rejected", `PostgreSQL at ${pool.endpoint}: ${reason}`, { keepsNode: true });
       }
       throw this.explain(pool, connection, error);
     }
@@ -278,16 +278,16 @@ export class Database {
       const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
       return new QuorateError("refused", `${advice} (${messageOf(error)})`);
     }
-    if (MISSING.has(sqlStateOf(error))) {
+    if (MISSING_TABLES.has(sqlStateOf(error))) {
       const remedy = `unless a restore is under way, run quorate schema ${this.tables.part} URL --apply`;
       const reason = `Quorate's tables have disappeared or were replaced: ${remedy} (${messageOf(error)})`;
       return new NodeFailure("rejected", `PostgreSQL at ${endpoint}: ${reason}`);
     }
     const failure = queryFailure(endpoint, error);
-    if (failure instanceof NodeFailure && !failure.stays) {
+    if (failure instanceof NodeFailure && !failure.keepsNode) {
       connection.close();
       // After a failover, the other connections lead to the wrong server too. But locks may depend on one, and will find that out.
-      if (this.patienceMs() === Infinity) pool.closeIdle();
+      if (this.maxUrgentWaitMs() === Infinity) pool.closeIdle();
     }
     return failure;
   }
@@ -308,7 +308,7 @@ export class Database {
   private async probe(pool: Pool): Promise<boolean> {
     let connection: Connection | undefined;
     try {
-      connection = await pool.take({ isUrgent: false }, PROBE_WAIT);
+      connection = await pool.acquire({ isUrgent: false }, PROBE_WAIT);
       // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It gives itself
       // away by inventing the process id that the login reports.
       const processId = await connection.query("SELECT pg_backend_pid()", PROBE_WAIT);
@@ -323,7 +323,7 @@ export class Database {
       connection?.close();
       return false;
     } finally {
-      if (connection !== undefined) pool.giveBack(connection);
+      if (connection !== undefined) pool.release(connection);
     }
   }
 
@@ -336,7 +336,7 @@ export class Database {
         this.connections.delete(connection!);
         onClose(connection!);
         if (!connection!.isListening || this.isListening) return;
-        this.hearing.abort();
+        this.listenersClosed.abort();
         this.subscription?.onHint();
       });
       this.connections.add(connection);

@@ -26,7 +26,7 @@ export function sqlStateOf(error: unknown): string {
   return isError(error) && "severity" in error && "code" in error ? String(error.code) : "";
 }
 
-/** Translates the error of an attempt to connect. Nothing has been executed then. `stays` is set if the server has no free connection. */
+/** Translates the error of an attempt to connect. Nothing has been executed then. `keepsNode` is set if the server has no free connection. */
 export function loginFailure(endpoint: string, error: unknown): NodeFailure | QuorateError {
   const state = sqlStateOf(error);
   // If a host has several addresses, Node collects their errors in one that has no message.
@@ -34,15 +34,15 @@ export function loginFailure(endpoint: string, error: unknown): NodeFailure | Qu
   const reason = `PostgreSQL at ${endpoint}: ${messageOf(first)}`;
   if (DENIED.test(state) || DENIED_TEXT.test(reason) || NO_FILE.test(reason))
     return new QuorateError("refused", reason);
-  const stays = state === TOO_MANY_CONNECTIONS || POOLER_IS_FULL.test(reason);
-  return new NodeFailure("rejected", reason, { stays, isFinal: UNTRUSTED.test(reason) });
+  const keepsNode = state === TOO_MANY_CONNECTIONS || POOLER_IS_FULL.test(reason);
+  return new NodeFailure("rejected", reason, { keepsNode, isFinal: UNTRUSTED.test(reason) });
 }
 
 /** Translates the error of a statement that was sent. */
 export function queryFailure(endpoint: string, error: unknown): NodeFailure | QuorateError {
   const state = sqlStateOf(error);
   const reason = `PostgreSQL at ${endpoint}: ${messageOf(error)}`;
-  if (CONTENDED.test(state) || state === NOT_READY) return new NodeFailure("rejected", reason, { stays: true });
+  if (CONTENDED.test(state) || state === NOT_READY) return new NodeFailure("rejected", reason, { keepsNode: true });
   if (state === READ_ONLY) return new NodeFailure("rejected", reason);
   return state === "" || BROKEN.test(state) ? new NodeFailure("unknown", reason) : new QuorateError("refused", reason);
 }

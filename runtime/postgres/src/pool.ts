@@ -12,7 +12,7 @@ import { messageOf } from "@quorate/kernel";
 import type { Connection, Wait } from "./connection.ts";
 
 export interface PoolSize {
-  /** The most connections that are opened for slow statements, including the first. */
+  /** Maximum number of connections that are opened for slow statements, including the first. */
   readonly connections: number;
   /** A statement counts as slow once it has run for this many milliseconds. */
   readonly slowMs: number;
@@ -80,10 +80,10 @@ export class Pool {
   }
 
   /**
-   * Waits for a connection, which the caller must {@link giveBack}.
+   * Waits for a connection, which the caller must {@link release}.
    * @throws NodeFailure, or QuorateError if the login is refused.
    */
-  take(borrower: Borrower, wait: Wait): Connection | Promise<Connection> {
+  acquire(borrower: Borrower, wait: Wait): Connection | Promise<Connection> {
     const idle = this.waiters.length === 0 ? this.firstIdle() : undefined;
     if (idle !== undefined) return this.lend(idle, borrower);
     return new Promise((resolve, reject) => {
@@ -118,7 +118,7 @@ export class Pool {
     return true;
   }
 
-  giveBack(connection: Connection): void {
+  release(connection: Connection): void {
     const slot = this.slots.get(connection);
     if (slot === undefined) return;
     clearTimeout(slot.timer);
@@ -179,7 +179,7 @@ export class Pool {
       const connection = await login;
       this.loginError = undefined;
       if (!connection.isClosed) this.slots.set(connection, { state: "busy" });
-      this.giveBack(connection);
+      this.release(connection);
     } catch (error) {
       waiter.failure = this.loginError = error;
       // If there is another connection, the query waits for that.
@@ -209,8 +209,8 @@ export class Pool {
   private closeWhenUnused(connection: Connection, slot: Slot, periods: number): void {
     slot.timer = setTimeout(() => {
       const isSpare = this.slots.size > 1 && !this.has("slow") && !this.has("reserved");
-      const isForgotten = this.slots.size === 1 && periods >= IDLE_PERIODS && !connection.isListening;
-      if (isSpare || isForgotten) connection.close();
+      const isExpired = this.slots.size === 1 && periods >= IDLE_PERIODS && !connection.isListening;
+      if (isSpare || isExpired) connection.close();
       else this.closeWhenUnused(connection, slot, periods + 1);
     }, SPARE_MS).unref();
   }
@@ -222,9 +222,9 @@ export class Pool {
       return failure ?? new NodeFailure("rejected", `PostgreSQL at ${this.endpoint}: no login ${waited}${before}`);
     const second = failure === undefined ? "" : `, and no other could be opened (${messageOf(failure)})`;
     // A server that is full or denies the login is running, so the other servers are no better.
-    const stays = failure !== undefined && (!(failure instanceof NodeFailure) || failure.stays);
+    const keepsNode = failure !== undefined && (!(failure instanceof NodeFailure) || failure.keepsNode);
     return new NodeFailure("rejected", `PostgreSQL at ${this.endpoint}: no connection was free ${waited}${second}`, {
-      stays,
+      keepsNode,
     });
   }
 

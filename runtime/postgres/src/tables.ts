@@ -30,7 +30,7 @@ export interface Tables {
 export const OUTDATED = "QR002";
 
 /** The advisory lock with which instances that start together take turns. Its bytes spell "QUOR". */
-const CREATING = 0x51554f52;
+const MIGRATION_LOCK = 0x51554f52;
 /** The dollar quote around a whole migration. */
 const QUOTE = "$quorate$";
 /**
@@ -62,7 +62,7 @@ export function firstUseStatement(tables: Tables): string {
     `IF ${versionIn(schema)} IN (${version}, ${version + 1}) THEN RETURN; END IF`,
     // If the upgrade cannot get its tables, the instances fail and retry, instead of each occupying a session in this queue.
     "PERFORM set_config('lock_timeout', '2s', true)",
-    ...takeTurn(tables),
+    ...lockMigrations(tables),
     `IF former BETWEEN 1 AND ${version - 2} THEN RAISE '${versionFault(schema, "%", version)}', former; END IF`,
     `IF former < ${version} THEN\n${upgrade(tables, 1)};\nEND IF`,
   ]);
@@ -99,7 +99,7 @@ export function partStatements(all: readonly Tables[], part: string, url: string
 function migration(tables: Tables, role: string | undefined): string {
   const grantee = role === undefined ? undefined : `"${role.replaceAll('"', '""')}"`;
   return block(tables, [
-    ...takeTurn(tables),
+    ...lockMigrations(tables),
     `IF former <= ${tables.version} THEN\n${upgrade(tables, MIGRATION.attempts)};\nEND IF`,
     ...(grantee === undefined ? [] : PRIVILEGES.map((what) => `GRANT ${what} SCHEMA ${tables.schema} TO ${grantee}`)),
   ]);
@@ -120,9 +120,9 @@ END ${QUOTE}`;
 }
 
 /** Returns the steps that wait for other migrations, and then put the tables' version into `former`. It is 0 if there are none. */
-function takeTurn({ schema, version }: Tables): readonly string[] {
+function lockMigrations({ schema, version }: Tables): readonly string[] {
   return [
-    `PERFORM pg_advisory_xact_lock(${CREATING})`,
+    `PERFORM pg_advisory_xact_lock(${MIGRATION_LOCK})`,
     `former := ${versionIn(schema)}`,
     `IF former > ${version + 1} THEN RAISE '${versionFault(schema, "%", version)}', former; END IF`,
   ];

@@ -34,7 +34,7 @@ export interface ExpiringGroup {
   submit(command: Uint8Array, onResponse: () => void): void;
 }
 
-interface Reading<T> {
+interface Renewal<T> {
   item: T;
   /**
    * When the periodic expiry scan first saw this item's latest renewal. The time is in milliseconds, and excludes
@@ -59,7 +59,7 @@ export class Expiry<T extends { readonly id: string | number | bigint }> {
   private readonly items: ExpiringSet<T>;
   private readonly group: ExpiringGroup;
   private readonly clock: Clock;
-  private readonly readings = new Map<T["id"], Reading<T>>();
+  private readonly renewals = new Map<T["id"], Renewal<T>>();
   private readonly stopScanning: () => void;
   /** Total time during which the group had no leader. It does not count towards expiry. */
   private pausedMs = 0;
@@ -81,10 +81,10 @@ export class Expiry<T extends { readonly id: string | number | bigint }> {
 
   /** Returns the milliseconds until `item` expires, or 0 if it is overdue. */
   remainingMs(item: T): number {
-    const reading = this.readings.get(item.id);
+    const renewal = this.renewals.get(item.id);
     const ttlMs = this.items.ttlMs(item);
-    if (reading === undefined || reading.item !== item) return ttlMs;
-    return Math.max(0, ttlMs - (this.now - reading.at));
+    if (renewal === undefined || renewal.item !== item) return ttlMs;
+    return Math.max(0, ttlMs - (this.now - renewal.at));
   }
 
   close(): void {
@@ -128,14 +128,14 @@ export class Expiry<T extends { readonly id: string | number | bigint }> {
       count++;
       yield;
     }
-    if (this.readings.size > count) {
-      for (const id of this.readings.keys()) {
-        if (!this.items.has(id)) this.readings.delete(id);
+    if (this.renewals.size > count) {
+      for (const id of this.renewals.keys()) {
+        if (!this.items.has(id)) this.renewals.delete(id);
         yield;
       }
     }
-    const settled = this.leadingSince !== undefined && this.now - this.leadingSince >= GRACE_MS;
-    if (settled && !this.expiring) this.propose(due, 0);
+    const isGraceOver = this.leadingSince !== undefined && this.now - this.leadingSince >= GRACE_MS;
+    if (isGraceOver && !this.expiring) this.propose(due, 0);
   }
 
   /**
@@ -143,12 +143,12 @@ export class Expiry<T extends { readonly id: string | number | bigint }> {
    */
   private isDue(item: T): boolean {
     const now = this.steppedAt - this.pausedMs;
-    const reading = this.readings.get(item.id);
-    if (reading === undefined) this.readings.set(item.id, { item, at: now });
-    else if (reading.item !== item) {
-      reading.item = item;
-      reading.at = now;
-    } else return now - reading.at > this.items.ttlMs(item);
+    const renewal = this.renewals.get(item.id);
+    if (renewal === undefined) this.renewals.set(item.id, { item, at: now });
+    else if (renewal.item !== item) {
+      renewal.item = item;
+      renewal.at = now;
+    } else return now - renewal.at > this.items.ttlMs(item);
     return false;
   }
 

@@ -62,7 +62,7 @@ test("a call without a response times out, its command is withdrawn, and its lat
   assert.deepEqual(outcomes, [{ type: "timeout" }]);
 });
 
-test("all calls can be ended as if their time was over", () => {
+test("all calls can be ended as if they had timed out", () => {
   const { calls, outcomes, reply, withdrawn } = setUp();
   for (let i = 0; i < 2; i++) calls.execute(COMMAND, reply);
   calls.expireAll();
@@ -83,7 +83,7 @@ test("commands that are too large and calls beyond the limit are refused at once
   assert.equal(asked.length, 1);
 });
 
-test("a reply that throws is called again with a simpler outcome", () => {
+test("a reply callback that throws is called again with an unknown outcome", () => {
   const { asked, calls, errors } = setUp();
   const seen: string[] = [];
   calls.execute(COMMAND, (outcome) => {
@@ -95,7 +95,7 @@ test("a reply that throws is called again with a simpler outcome", () => {
   assert.equal(errors.length, 1);
 });
 
-test("a reply that has lost a value ends as at a node that stops", () => {
+test("if a reply callback reads a damaged value, the call ends as if the node had stopped", () => {
   const { asked, calls, errors, outcomes } = setUp();
   calls.read("local", (outcome) => {
     if (outcome.type === "done") throw new ValueLost("damaged");
@@ -105,7 +105,7 @@ test("a reply that has lost a value ends as at a node that stops", () => {
   assert.deepEqual([outcomes, errors], [[{ type: "unknown", reason: "stopped" }], []]);
 });
 
-test("slow operations have the same deadline", async () => {
+test("a slow operation, such as a membership change, has the same timeout as a call", async () => {
   const { calls, clock, outcomes, reply } = setUp();
   calls.follow(Promise.resolve(7), reply);
   calls.follow(Promise.reject(new Error("lost")), reply);

@@ -138,10 +138,10 @@ export class GroupCalls<Result> {
     const call = new Call(reply, this.group, this.onError);
     if (command.length > this.commandBytes) return call.end({ type: "refused", reason: "tooLarge" });
     if (this.refuses(call)) return;
-    const place = this.pending.add(call);
+    const entry = this.pending.add(call);
     call.isOrdered = isOrdered;
     call.command = this.group.submit(command, (response) => {
-      if (this.pending.settle(place)) call.end(commandOutcome(response));
+      if (this.pending.settle(entry)) call.end(commandOutcome(response));
     });
   }
 
@@ -152,9 +152,9 @@ export class GroupCalls<Result> {
   read(level: ReadLevel, reply: Reply<void>): void {
     const call = new Call(reply, this.group, this.onError);
     if (this.refuses(call)) return;
-    const place = this.pending.add(call);
+    const entry = this.pending.add(call);
     this.group.whenReadable(level, (response) => {
-      if (this.pending.settle(place)) call.end(readOutcome(response));
+      if (this.pending.settle(entry)) call.end(readOutcome(response));
     });
   }
 
@@ -165,9 +165,9 @@ export class GroupCalls<Result> {
   follow<T>(work: Promise<T>, reply: Reply<T>): void {
     const call = new Call(reply, this.group, this.onError);
     // The operation has already begun, so track it even if the limit on pending calls is reached.
-    const place = this.pending.add(call);
+    const entry = this.pending.add(call);
     const finish = (outcome: Outcome<T>): void => {
-      if (this.pending.settle(place)) call.end(outcome);
+      if (this.pending.settle(entry)) call.end(outcome);
     };
     work.then(
       (result) => finish({ type: "done", result }),

@@ -20,7 +20,7 @@ function fileIn(t: TestContext, file: string, versions: Readonly<Record<string, 
 
 const INSTALLED = "node_modules/quorate/dist/index.js";
 
-test("a package fits from its oldest working version until the next major one", (t) => {
+test("a package is accepted from its oldest supported version up to the next major version", (t) => {
   const fits = (pg: string) => packageFault(["pg"], fileIn(t, INSTALLED, { pg })) === undefined;
   const versions = ["7.30.0", "8.3.0", "8.20.9", "8.21.0", "8.100.0", "9.21.0"];
   assert.deepEqual(versions.filter(fits), ["8.21.0", "8.100.0"]);
@@ -38,6 +38,6 @@ test("in a bundle, a package that is not on the disk does not count as missing",
   assert.equal(packageFault(["@ethereumjs/vm"], fileIn(t, "bundle.js", {})), undefined);
 });
 
-test("the versions that our own tests use fit", () => {
+test("the versions that our own tests use are accepted", () => {
   assert.equal(packageFault(Object.keys(OPTIONAL_PACKAGES) as OptionalPackage[]), undefined);
 });

@@ -18,13 +18,13 @@ test("a call waits at least the timeout and at most a third longer", () => {
     const pending = new PendingCalls<FakeCall>(900, clock);
     const call = new FakeCall();
     clock.pass(offset);
-    const place = pending.add(call);
+    const entry = pending.add(call);
     clock.pass(899);
     assert.equal(call.expired, false);
     clock.pass(302);
     assert.equal(call.expired, true);
     assert.equal(pending.size, 0);
-    assert.equal(pending.settle(place), false);
+    assert.equal(pending.settle(entry), false);
   }
 });
 
@@ -32,9 +32,9 @@ test("a call that has ended does not expire", () => {
   const clock = new FakeClock();
   const pending = new PendingCalls<FakeCall>(900, clock);
   const call = new FakeCall();
-  const place = pending.add(call);
+  const entry = pending.add(call);
   clock.pass(700);
-  assert.equal(pending.settle(place), true);
+  assert.equal(pending.settle(entry), true);
   assert.equal(pending.size, 0);
   clock.pass(5000);
   assert.equal(call.expired, false);
@@ -43,10 +43,10 @@ test("a call that has ended does not expire", () => {
 test("calls end in any order, and the others stay pending", () => {
   for (let ended = 0; ended < 16; ended++) {
     const pending = new PendingCalls<FakeCall>(900, new FakeClock());
-    const places = [0, 1, 2, 3].map(() => pending.add(new FakeCall()));
-    for (const i of [2, 0, 3, 1]) if ((ended >> i) & 1) pending.settle(places[i]!);
-    places.push(pending.add(new FakeCall()));
-    const left = pending.take().map((call) => places.findIndex((place) => place.call === call));
+    const entries = [0, 1, 2, 3].map(() => pending.add(new FakeCall()));
+    for (const i of [2, 0, 3, 1]) if ((ended >> i) & 1) pending.settle(entries[i]!);
+    entries.push(pending.add(new FakeCall()));
+    const left = pending.take().map((call) => entries.findIndex((entry) => entry.call === call));
     const expected = [0, 1, 2, 3, 4].filter((i) => ((ended >> i) & 1) === 0);
     assert.deepEqual(left, expected);
   }

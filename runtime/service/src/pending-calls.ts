@@ -35,27 +35,27 @@ export class PendingCalls<Call extends PendingCall> {
 
   add(call: Call): PendingEntry<Call> {
     const { newest: earlier, ticks: tick } = this;
-    const place = { call, tick, isPending: true, earlier, later: undefined };
-    if (earlier === undefined) this.oldest = place;
-    else earlier.later = place;
-    this.newest = place;
+    const entry = { call, tick, isPending: true, earlier, later: undefined };
+    if (earlier === undefined) this.oldest = entry;
+    else earlier.later = entry;
+    this.newest = entry;
     this.size++;
-    return place;
+    return entry;
   }
 
   /** Removes a call that has ended. Returns false if it was removed before. */
-  settle(place: PendingEntry<Call>): boolean {
-    if (!place.isPending) return false;
-    const { earlier, later } = place;
+  settle(entry: PendingEntry<Call>): boolean {
+    if (!entry.isPending) return false;
+    const { earlier, later } = entry;
     if (earlier === undefined) this.oldest = later;
     else earlier.later = later;
     if (later === undefined) this.newest = earlier;
     else later.earlier = earlier;
-    place.isPending = false;
+    entry.isPending = false;
     // Clear the links to the neighbouring entries. A dead entry in V8's old generation is only freed by a full garbage
     // collection, and until then its links would keep newer entries alive.
-    place.earlier = undefined;
-    place.later = undefined;
+    entry.earlier = undefined;
+    entry.later = undefined;
     this.size--;
     return true;
   }

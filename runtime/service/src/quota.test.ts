@@ -6,7 +6,7 @@ import { type ValueFile, Values } from "@quorate/consensus";
 import { heapBudget } from "./heap-budget.ts";
 import { Quota } from "./quota.ts";
 
-test("a full state is detected at once, and so is free room", () => {
+test("a quota is exceeded as soon as the state is too large, and only until it shrinks", () => {
   const state = { memoryBytes: 0 };
   const quota = new Quota(state, { quotaBytes: 1000 }, { quotaBytes: 5000 });
   assert.equal(quota.exceeded, false);
@@ -39,7 +39,7 @@ test("values count towards the quota on memory only while they have no file", ()
   assert.equal(quota.exceeded, true);
 });
 
-test("a state has no room while other services fill the heap", (t) => {
+test("a quota counts as exceeded while other services fill the heap", (t) => {
   t.after(heapBudget.add(() => Infinity));
   assert.equal(new Quota({ memoryBytes: 0 }, {}, { quotaBytes: 1000 }).exceeded, true);
 });

@@ -63,11 +63,11 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
    * For each node, the highest applied log index at which it has been ready to serve local reads. This survives the
    * node's restarts, so that a step back in time is detected.
    */
-  private readonly shown = new Map<NodeId, number>();
+  private readonly servedIndexes = new Map<NodeId, number>();
   /** The highest index that any node applied while faults were still being injected. */
   private applied = 0;
   /** A violation that `sent` has found. It is reported when the sender's step ends. */
-  private withheld: Broken | undefined;
+  private pendingViolation: Broken | undefined;
 
   constructor(
     service: SimulatedService<AnyMachine, unknown, unknown>,
@@ -148,7 +148,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     for (const { id, label } of machine.nameValues?.(new Set(intact)).values() ?? []) {
       if (id !== message.id) continue;
       const text = `${from} tells ${to} that it has no copy of ${label}, although it has one`;
-      this.withheld = { invariant: SHARED_COPIES.name, text };
+      this.pendingViolation = { invariant: SHARED_COPIES.name, text };
     }
   }
 
@@ -163,7 +163,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault, execution } }: ServiceNode): Broken | undefined {
-    if (this.withheld !== undefined) return this.withheld;
+    if (this.pendingViolation !== undefined) return this.pendingViolation;
     // Do not check a replica that has lost stored values, provided that the simulator caused the loss. It does so by
     // damaging values, or by restoring an old disk whose log refers to values that were deleted since. Such a replica
     // may have applied half of a command, but it never serves clients.
@@ -173,7 +173,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     // Report a replica's fault as a violation at once. The replica would soon repair itself by fetching a snapshot,
     // which would hide that it had diverged.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
-    const regress = host.group.hasCaughtUp ? this.show(node, applied) : undefined;
+    const regress = host.group.hasCaughtUp ? this.checkMonotonic(node, applied) : undefined;
     if (regress !== undefined) return regress;
     if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
     // A replica may pause in the middle of the entry at `applied`, for example while it fetches a damaged value. Its state
@@ -188,9 +188,9 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     return { invariant: EQUAL_REPLICAS.name, text };
   }
 
-  private show(node: NodeId, index: number): Broken | undefined {
-    const before = this.shown.get(node) ?? 0;
-    this.shown.set(node, index);
+  private checkMonotonic(node: NodeId, index: number): Broken | undefined {
+    const before = this.servedIndexes.get(node) ?? 0;
+    this.servedIndexes.set(node, index);
     if (index >= before) return undefined;
     const text = `${node} serves the state at index ${index}, after it has served that at ${before}`;
     return { invariant: MONOTONIC_MEMBERS.name, text };

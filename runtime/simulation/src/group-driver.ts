@@ -18,7 +18,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
   private readonly replica: Process<GroupVocabulary>;
   private readonly turn: Turn;
   private readonly onOutput: (output: ReplicaOutput) => void;
-  private readonly asked = new Map<RequestId, (response: Response) => void>();
+  private readonly pending = new Map<RequestId, (response: Response) => void>();
   /** The step that is running, followed by the steps that are queued behind it. */
   private readonly steps: (() => void)[] = [];
   private readonly held = new HeldEffects<{ position: Position; effect: () => void }>();
@@ -43,7 +43,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
 
   request(request: ReplicaRequest, onResponse: (response: Response) => void): RequestId {
     const id = ++this.requests;
-    this.asked.set(id, onResponse);
+    this.pending.set(id, onResponse);
     this.step(() => this.replica.onRequest?.(this, id, request));
     return id;
   }
@@ -54,15 +54,15 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
       this.isIdleDue = true;
       this.turn.whenDrained(() => {
         this.isIdleDue = false;
-        this.runAlone(() => this.replica.onIdle?.(this));
+        this.runSerially(() => this.replica.onIdle?.(this));
       });
     }
-    this.runAlone(handler);
+    this.runSerially(handler);
   }
 
   onDurable(position: Position): void {
     this.durable = position;
-    this.runAlone(() => {
+    this.runSerially(() => {
       for (const { effect } of this.held.release(position)) effect();
     });
     this.step(() => this.replica.onDurable?.(this, position));
@@ -78,8 +78,8 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
   }
 
   override replyEagerly(id: RequestId, response: Response): void {
-    const onResponse = this.asked.get(id);
-    this.asked.delete(id);
+    const onResponse = this.pending.get(id);
+    this.pending.delete(id);
     guarded(() => onResponse?.(response));
   }
 
@@ -96,7 +96,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
     else this.held.hold({ position: this.persisted, effect });
   }
 
-  private runAlone(handler: () => void): void {
+  private runSerially(handler: () => void): void {
     const { steps } = this;
     if (steps.push(handler) > 1) return;
     for (const step of steps) step();

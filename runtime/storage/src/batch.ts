@@ -27,28 +27,28 @@ export class Batch {
   last = 0;
 
   /** Begins the batch with a marker frame, which states that all records before `sequence` were already durable. */
-  begin(seed: number, sequence: number): void {
+  begin(salt: number, sequence: number): void {
     this.first = sequence;
     this.last = sequence - 1;
-    this.size = writeFrame(this.bytes, this.view, 0, seed, MARK, 0, sequence);
+    this.size = writeFrame(this.bytes, this.view, 0, salt, MARK, 0, sequence);
   }
 
   /**
    * Adds an "inventory" frame, which holds a second copy of earlier records' placeholders. A placeholder is the short
    * stand-in that recovery returns for a damaged record. Call this only directly after `begin`.
    */
-  addInventory(seed: number, inventory: Uint8Array): void {
+  addInventory(salt: number, inventory: Uint8Array): void {
     this.reserve(this.size + frameBytes(inventory.length));
     const { bytes, view, size, first } = this;
-    this.size = writeFrame(bytes, view, size, seed, INVENTORY, 0, first, inventory);
+    this.size = writeFrame(bytes, view, size, salt, INVENTORY, 0, first, inventory);
   }
 
   /** Copies a record into the batch. */
-  add(seed: number, group: number, sequence: number, record: Uint8Array, placeholder: Uint8Array): void {
+  add(salt: number, group: number, sequence: number, record: Uint8Array, placeholder: Uint8Array): void {
     const length = frameBytes(record.length, placeholder.length);
     this.reserve(this.size + length);
     const { bytes, view, size } = this;
-    this.size = writeFrame(bytes, view, size, seed, RECORD, group, sequence, record, placeholder);
+    this.size = writeFrame(bytes, view, size, salt, RECORD, group, sequence, record, placeholder);
     this.last = sequence;
     this.records++;
     this.recordBytes += length;

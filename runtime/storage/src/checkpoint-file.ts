@@ -1,9 +1,9 @@
 /**
  * The format of a checkpoint file: a header, the records as frames numbered from 0, and a trailer. The trailer holds
- * the number of records and a checksum over all their checksums. Each checkpoint has a random seed of its own, so that
+ * the number of records and a checksum over all their checksums. Each checkpoint has a random salt of its own, so that
  * no frame of another one is accepted.
  *
- * A checkpoint may have a _spare_: a second file of the same format and seed, with a stand-in for each record. Small
+ * A checkpoint may have a _spare_: a second file of the same format and salt, with a stand-in for each record. Small
  * records stand in for themselves, so the spare saves everything but the bulk of the checkpoint from damage.
  */
 
@@ -20,14 +20,14 @@ export type Visitor = (group: number, record: Uint8Array) => void;
 
 /** How far a checkpoint has been read, so that its spare can continue there. */
 interface Progress {
-  seed: number | undefined;
+  salt: number | undefined;
   /** The number of records that were visited. */
   records: number;
 }
 
 /** Encodes a checkpoint's records into slices, the chunks that are written to its file one at a time. */
 export class CheckpointEncoder {
-  private readonly seed: number;
+  private readonly salt: number;
   private readonly group: number;
   private bytes: Uint8Array;
   private view: DataView;
@@ -36,12 +36,12 @@ export class CheckpointEncoder {
   /** Checksum of the checksums of all records so far. */
   private total = 0;
 
-  constructor(seed: number, group: number, sequence: number, sliceBytes: number) {
-    this.seed = seed;
+  constructor(salt: number, group: number, sequence: number, sliceBytes: number) {
+    this.salt = salt;
     this.group = group;
     this.bytes = new Uint8Array(sliceBytes + 1024);
     this.view = new DataView(this.bytes.buffer);
-    this.bytes.set(encodeHeader({ type: "checkpoint", seed, group, argument: sequence }));
+    this.bytes.set(encodeHeader({ type: "checkpoint", salt, group, argument: sequence }));
     this.size = HEADER_BYTES;
   }
 
@@ -83,8 +83,8 @@ export class CheckpointEncoder {
       this.bytes = larger;
       this.view = new DataView(larger.buffer);
     }
-    const { bytes, view, seed, group } = this;
-    this.size = writeFrame(bytes, view, at, seed, kind, group, sequence, payload);
+    const { bytes, view, salt, group } = this;
+    this.size = writeFrame(bytes, view, at, salt, kind, group, sequence, payload);
     return at;
   }
 }
@@ -101,7 +101,7 @@ export async function recoverCheckpoint(
   named: CheckpointFile,
   visitor: Visitor,
 ): Promise<boolean> {
-  const progress: Progress = { seed: undefined, records: 0 };
+  const progress: Progress = { salt: undefined, records: 0 };
   try {
     await readCheckpoint(files, path, named, visitor, { progress });
     return true;
@@ -128,7 +128,7 @@ export async function readCheckpoint(
   path: string,
   named: CheckpointFile,
   visitor: Visitor,
-  { pace, progress = { seed: undefined, records: 0 } }: { pace?: Pace; progress?: Progress } = {},
+  { pace, progress = { salt: undefined, records: 0 } }: { pace?: Pace; progress?: Progress } = {},
 ): Promise<void> {
   const file = await files.open(path, "read");
   try {
@@ -138,11 +138,11 @@ export async function readCheckpoint(
     if (
       header?.group !== named.group ||
       header.argument !== named.sequence ||
-      (progress.seed ??= header.seed) !== header.seed
+      (progress.salt ??= header.salt) !== header.salt
     ) {
       throw new StorageError({ code: "corruptCheckpoint", path, offset: 0 });
     }
-    const damage = await readRecords(window, header.seed, named.group, visitor, progress);
+    const damage = await readRecords(window, header.salt, named.group, visitor, progress);
     if (damage !== undefined) {
       throw new StorageError({ code: "corruptCheckpoint", path, offset: damage });
     }
@@ -154,7 +154,7 @@ export async function readCheckpoint(
 /** Visits the records; returns the offset of damage, or undefined if there is none. */
 async function readRecords(
   window: FileWindow,
-  seed: number,
+  salt: number,
   group: number,
   visitor: Visitor,
   progress: Progress,
@@ -163,7 +163,7 @@ async function readRecords(
   let [offset, count, total] = [HEADER_BYTES, 0, 0];
   for (;;) {
     const at = offset - window.start;
-    const status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
+    const status = cursor.read(window.bytes, window.view, at, window.size - offset, salt);
     if (status === PARTIAL) {
       if (await window.extend(offset, cursor.size)) continue;
       return offset;

@@ -27,10 +27,10 @@ import { type StartTimer, type WalOptions, type WalStatistics } from "./wal-opti
 
 /**
  * A checkpoint is encoded in chunks, and each chunk may take at most this many ms. The time is checked once every
- * `RECORDS_PER_LOOK` records.
+ * `RECORDS_PER_CHECK` records.
  */
 const SLICE_MS = 3;
-const RECORDS_PER_LOOK = 32;
+const RECORDS_PER_CHECK = 32;
 /**
  * A checkpoint normally pauses between chunks, to let requests through. But it must finish soon enough to keep the log
  * short. So it only pauses while it is being written at least this many times as fast as the log grows.
@@ -221,9 +221,9 @@ export class Checkpointer {
 
   private async writeSlices(job: Job, file: OpenFile): Promise<boolean> {
     const { sliceBytes, statistics, standInOf } = this.settings;
-    const seed = randomBytes(4).readUInt32LE(0);
-    job.spare = standInOf && new CheckpointEncoder(seed, job.group, job.sequence, 0);
-    const encoder = new CheckpointEncoder(seed, job.group, job.sequence, sliceBytes);
+    const salt = randomBytes(4).readUInt32LE(0);
+    job.spare = standInOf && new CheckpointEncoder(salt, job.group, job.sequence, 0);
+    const encoder = new CheckpointEncoder(salt, job.group, job.sequence, sliceBytes);
     const logBytesBefore = statistics.bytes;
     let offset = 0;
     let unsynced = 0;
@@ -279,7 +279,7 @@ export class Checkpointer {
         encoder.add(record.value);
         job.spare?.add(this.settings.standInOf!(job.group, record.value));
         if ((job.spare?.sliceBytes ?? 0) > MAX_SPARE_BYTES) job.spare = undefined;
-        if (count % RECORDS_PER_LOOK === 0 && performance.now() > deadline) break;
+        if (count % RECORDS_PER_CHECK === 0 && performance.now() > deadline) break;
       }
       return true;
     } catch (cause) {

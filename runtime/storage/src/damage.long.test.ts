@@ -252,7 +252,7 @@ test("the error for a file of a later format names that format", async () => {
   const { disk } = await written(true);
   const path = files(disk).find((name) => name.endsWith(".wal")) ?? "";
   const bytes = disk.peek(path)?.slice() ?? new Uint8Array(0);
-  const header = encodeHeader({ type: "segment", seed: 1, group: 0, argument: 1 }, 3);
+  const header = encodeHeader({ type: "segment", salt: 1, group: 0, argument: 1 }, 3);
   bytes.set(header);
   disk.overwrite(path, bytes);
   const error = await fault(() => open(disk));
@@ -263,7 +263,7 @@ test("the error for a file of a later format names that format", async () => {
 function segment(bytes: number, frames: readonly [number, number, number, Uint8Array][]) {
   const file = new Uint8Array(bytes);
   const view = new DataView(file.buffer);
-  file.set(encodeHeader({ type: "segment", seed: 77, group: 0, argument: bytes }));
+  file.set(encodeHeader({ type: "segment", salt: 77, group: 0, argument: bytes }));
   let at = HEADER_BYTES;
   for (const [kind, group, sequence, payload] of frames) {
     at = writeFrame(file, view, at, 77, kind, group, sequence, payload);

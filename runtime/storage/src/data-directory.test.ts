@@ -125,7 +125,7 @@ test("an unsupported format, a corrupt identity and a missing one have different
   assert.equal((await fault(() => DataDirectory.open({ path, ...OWNER }))).code, "corruptIdentity");
 });
 
-test("a format file or an identity that is cut short or has any wrong bit is mended", async (context) => {
+test("a format file or an identity that is cut short or has any wrong bit is repaired", async (context) => {
   const options = { path: temporary(context), ...OWNER, disk: unsyncedDisk, processes: processes(1, new Set()) };
   const first = await DataDirectory.open(options);
   await first.close();
@@ -138,7 +138,7 @@ test("a format file or an identity that is cut short or has any wrong bit is men
       fs.writeFileSync(file, damaged);
       const again = await DataDirectory.open(options);
       await again.close();
-      assert.deepEqual([again.identity, again.mended, fs.readFileSync(file)], [first.identity, [file], intact]);
+      assert.deepEqual([again.identity, again.repaired, fs.readFileSync(file)], [first.identity, [file], intact]);
     }
   }
 });

@@ -49,7 +49,7 @@ export interface Identity extends Owner {
 interface Claim {
   readonly identity: Identity;
   /** The paths of the damaged files that were written again. */
-  readonly mended: readonly string[];
+  readonly repaired: readonly string[];
 }
 
 const FORMAT = 6;
@@ -74,7 +74,7 @@ const OURS: ReadonlySet<string> = new Set([
 export class DataDirectory {
   readonly path: string;
   /** The paths of the small files that were damaged, and were written again when the directory was opened. */
-  readonly mended: readonly string[];
+  readonly repaired: readonly string[];
   private readonly files: Files;
   private readonly disk: Disk;
   private readonly lock: DirectoryLock;
@@ -144,9 +144,9 @@ export class DataDirectory {
     return (await lockHolder(new Files(nodeDisk), path, machineProcesses))?.pid;
   }
 
-  private constructor(path: string, disk: Disk, files: Files, lock: DirectoryLock, { identity, mended }: Claim) {
+  private constructor(path: string, disk: Disk, files: Files, lock: DirectoryLock, { identity, repaired }: Claim) {
     this.path = path;
-    this.mended = mended;
+    this.repaired = repaired;
     this.disk = disk;
     this.files = files;
     this.lock = lock;
@@ -220,7 +220,7 @@ async function refuseForeign(files: Files, path: string): Promise<void> {
 }
 
 /**
- * Checks that the directory belongs to this node and has this release's format, and mends its small files. A new
+ * Checks that the directory belongs to this node and has this release's format, and repairs its small files. A new
  * directory gets a new identity.
  */
 async function claim(files: Files, { path, clusterToken, nodeId }: DataDirectoryOptions): Promise<Claim> {
@@ -239,10 +239,10 @@ async function claim(files: Files, { path, clusterToken, nodeId }: DataDirectory
   if (found !== undefined && (found.clusterToken !== clusterToken || found.nodeId !== nodeId)) {
     throw new StorageError({ code: "identityMismatch", path, expected: { clusterToken, nodeId }, found });
   }
-  const mended = copies.flatMap(({ file, identity }) => (identity === undefined ? [file] : []));
+  const repaired = copies.flatMap(({ file, identity }) => (identity === undefined ? [file] : []));
   if (formatText !== FORMAT_TEXT) {
     await files.replaceSmall(path, formatFile, Buffer.from(FORMAT_TEXT));
-    if (formatText !== undefined) mended.push(formatFile);
+    if (formatText !== undefined) repaired.push(formatFile);
   }
   const created = new Date().toISOString();
   const identity = found ?? {
@@ -255,7 +255,7 @@ async function claim(files: Files, { path, clusterToken, nodeId }: DataDirectory
   };
   const equal = copies.filter((copy) => isDeepStrictEqual(copy.identity, identity));
   if (equal.length < 2) await writeIdentity(files, path, identity);
-  return { identity, mended };
+  return { identity, repaired };
 }
 
 async function readIdentity(files: Files, path: string): Promise<Identity | undefined> {

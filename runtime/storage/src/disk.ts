@@ -14,7 +14,7 @@ import { diskError, errnoOf } from "./errors.ts";
 /** Called once, with an error or null. */
 export type Done = (error: Error | null) => void;
 /** Called once, with an error or null, and the result. */
-export type Got<T> = (error: Error | null, value: T | undefined) => void;
+export type Callback<T> = (error: Error | null, value: T | undefined) => void;
 
 /**
  * Modes for opening a file: `create` creates a new file for reading and writing, and fails if it
@@ -29,27 +29,27 @@ export interface DiskFile {
    * Reads up to `length` bytes at `position` into the start of `into`. The result is the number of
    * bytes read, 0 at the end of the file.
    */
-  read(into: Uint8Array, length: number, position: number, done: Got<number>): void;
+  read(into: Uint8Array, length: number, position: number, done: Callback<number>): void;
   /** Writes the first `length` bytes of `from` completely at `position`. They are durable only after `sync`. */
   write(from: Uint8Array, length: number, position: number, done: Done): void;
   /** Like `write`, but the bytes are durable when it calls back. The file must have been opened in `log` mode. */
   writeDurably(from: Uint8Array, length: number, position: number, done: Done): void;
   /** Makes the file's content and size durable. */
   sync(done: Done): void;
-  size(done: Got<number>): void;
+  size(done: Callback<number>): void;
   close(done: Done): void;
 }
 
 /** A file system. Created, renamed and removed directory entries are durable after `syncDirectory`. */
 export interface Disk {
-  open(path: string, mode: OpenMode, done: Got<DiskFile>): void;
+  open(path: string, mode: OpenMode, done: Callback<DiskFile>): void;
   /** Replaces `to` if it exists. */
   rename(from: string, to: string, done: Done): void;
   unlink(path: string, done: Done): void;
   /** Creates one directory; fails with `EEXIST` if it exists. */
   makeDirectory(path: string, done: Done): void;
   /** The names in a directory, unordered. */
-  list(path: string, done: Got<readonly string[]>): void;
+  list(path: string, done: Callback<readonly string[]>): void;
   syncDirectory(path: string, done: Done): void;
 }
 
@@ -66,15 +66,15 @@ export class Files {
 
   async open(path: string, mode: OpenMode): Promise<OpenFile> {
     const verb = mode === "create" ? "create" : "open";
-    return new OpenFile(path, await got<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)));
+    return new OpenFile(path, await promisedValue<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return settled("rename", from, (done) => this.disk.rename(from, to, done));
+    return promised("rename", from, (done) => this.disk.rename(from, to, done));
   }
 
   unlink(path: string): Promise<void> {
-    return settled("delete", path, (done) => this.disk.unlink(path, done));
+    return promised("delete", path, (done) => this.disk.unlink(path, done));
   }
 
   /** Creates a directory. Resolves to whether it is new. */
@@ -89,11 +89,11 @@ export class Files {
   }
 
   list(path: string): Promise<readonly string[]> {
-    return got<readonly string[]>("list", path, (done) => this.disk.list(path, done));
+    return promisedValue<readonly string[]>("list", path, (done) => this.disk.list(path, done));
   }
 
   syncDirectory(path: string): Promise<void> {
-    return settled("sync", path, (done) => this.disk.syncDirectory(path, done));
+    return promised("sync", path, (done) => this.disk.syncDirectory(path, done));
   }
 
   /**
@@ -156,7 +156,9 @@ export class OpenFile {
     while (filled < length) {
       const rest = filled === 0 ? bytes : bytes.subarray(filled);
       const at = position + filled;
-      const count = await got<number>("read", this.path, (done) => this.raw.read(rest, rest.length, at, done));
+      const count = await promisedValue<number>("read", this.path, (done) =>
+        this.raw.read(rest, rest.length, at, done),
+      );
       if (count === 0) break;
       filled += count;
     }
@@ -164,27 +166,27 @@ export class OpenFile {
   }
 
   write(from: Uint8Array, length: number, position: number): Promise<void> {
-    return settled("write", this.path, (done) => this.raw.write(from, length, position, done));
+    return promised("write", this.path, (done) => this.raw.write(from, length, position, done));
   }
 
   writeDurably(from: Uint8Array, length: number, position: number): Promise<void> {
-    return settled("write", this.path, (done) => this.raw.writeDurably(from, length, position, done));
+    return promised("write", this.path, (done) => this.raw.writeDurably(from, length, position, done));
   }
 
   sync(): Promise<void> {
-    return settled("sync", this.path, (done) => this.raw.sync(done));
+    return promised("sync", this.path, (done) => this.raw.sync(done));
   }
 
   size(): Promise<number> {
-    return got<number>("measure", this.path, (done) => this.raw.size(done));
+    return promisedValue<number>("measure", this.path, (done) => this.raw.size(done));
   }
 
   close(): Promise<void> {
-    return settled("close", this.path, (done) => this.raw.close(done));
+    return promised("close", this.path, (done) => this.raw.close(done));
   }
 }
 
-function settled(operation: string, path: string, run: (done: Done) => void): Promise<void> {
+function promised(operation: string, path: string, run: (done: Done) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     run((error) => {
       if (error === null) resolve();
@@ -193,7 +195,7 @@ function settled(operation: string, path: string, run: (done: Done) => void): Pr
   });
 }
 
-function got<T>(operation: string, path: string, run: (done: Got<T>) => void): Promise<T> {
+function promisedValue<T>(operation: string, path: string, run: (done: Callback<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     run((error, value) => {
       if (error === null && value !== undefined) resolve(value);

@@ -15,7 +15,7 @@
  * Header and payload have separate checksums: if only the payload is damaged,
  * the header still identifies the record and locates the next frame.
  *
- * The seed of the checksums is random for each log. So a client cannot forge a frame with a crafted
+ * The salt of the checksums is random for each log. So a client cannot forge a frame with a crafted
  * payload, and frames of another log are not accepted. Zeros are never a valid frame, since no kind
  * is zero.
  */
@@ -70,7 +70,7 @@ export function writeFrame(
   bytes: Uint8Array,
   view: DataView,
   at: number,
-  seed: number,
+  salt: number,
   kind: number,
   group: number,
   sequence: number,
@@ -83,12 +83,12 @@ export function writeFrame(
   copySmall(placeholder, bytes, at + FRAME_HEADER_BYTES);
   if (payload.length > 0) bytes.set(payload, payloadStart);
   for (let pad = payloadEnd; pad < end; pad++) bytes[pad] = 0;
-  view.setUint32(at + 4, crc32c(bytes, payloadStart, end, seed), true);
+  view.setUint32(at + 4, crc32c(bytes, payloadStart, end, salt), true);
   view.setUint32(at + 8, payload.length, true);
   writeUint53(view, at + 12, sequence);
   view.setUint32(at + 20, group, true);
   view.setUint32(at + 24, kind + placeholder.length * 0x1_0000, true);
-  view.setUint32(at, crc32c(bytes, at + 4, payloadStart, seed), true);
+  view.setUint32(at, crc32c(bytes, at + 4, payloadStart, salt), true);
   return end;
 }
 
@@ -141,7 +141,7 @@ export class FrameCursor {
    *
    * @param remaining - Bytes from `at` to the end of the *file*, which limit every length.
    */
-  read(bytes: Uint8Array, view: DataView, at: number, remaining: number, seed: number): number {
+  read(bytes: Uint8Array, view: DataView, at: number, remaining: number, salt: number): number {
     if (remaining < FRAME_HEADER_BYTES) return BAD;
     this.size = FRAME_HEADER_BYTES;
     if (bytes.length - at < FRAME_HEADER_BYTES) return PARTIAL;
@@ -153,7 +153,7 @@ export class FrameCursor {
     this.size = this.payloadStart - at;
     if (this.size > remaining) return BAD;
     if (bytes.length < this.payloadStart) return PARTIAL;
-    if (crc32c(bytes, at + 4, this.payloadStart, seed) !== view.getUint32(at, true)) return BAD;
+    if (crc32c(bytes, at + 4, this.payloadStart, salt) !== view.getUint32(at, true)) return BAD;
     const length = view.getUint32(at + 8, true);
     const size = frameBytes(length, word >>> 16);
     if (length > MAX_RECORD_BYTES || size > remaining) return BAD;
@@ -162,7 +162,7 @@ export class FrameCursor {
     this.payloadEnd = this.payloadStart + length;
     this.sequence = readUint53(view, at + 12);
     this.group = view.getUint32(at + 20, true);
-    const checksum = crc32c(bytes, this.payloadStart, at + size, seed);
+    const checksum = crc32c(bytes, this.payloadStart, at + size, salt);
     return checksum === view.getUint32(at + 4, true) ? INTACT : DAMAGED_PAYLOAD;
   }
 }

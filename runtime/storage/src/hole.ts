@@ -3,7 +3,7 @@
 import { type Files } from "./disk.ts";
 import { FileWindow } from "./file-window.ts";
 import { DAMAGED_PAYLOAD, INVENTORY, RECORD, TRAILER, INTACT } from "./frame.ts";
-import { type Identity, readInventory } from "./inventory.ts";
+import { type RecordIdentity, readInventory } from "./inventory.ts";
 import { HEADER_BYTES } from "./layout.ts";
 import { searchFrames } from "./search.ts";
 
@@ -15,7 +15,7 @@ export interface Next {
   /** Whether the frame's payload is intact as well as its header. */
   readonly whole: boolean;
   /** If this frame is a record with a damaged payload, the record's group and the placeholder that stands in for it. */
-  readonly identity: Identity | undefined;
+  readonly identity: RecordIdentity | undefined;
 }
 
 /**
@@ -26,12 +26,12 @@ export interface Next {
 export async function findNext(
   window: FileWindow,
   offset: number,
-  seed: number,
+  salt: number,
   next: number,
   durable: number,
 ): Promise<Next | undefined> {
   let found: Next | undefined;
-  await searchFrames(window, offset, window.size, seed, (frame, at, status) => {
+  await searchFrames(window, offset, window.size, salt, (frame, at, status) => {
     const { sequence, size, kind, group } = frame;
     const last = kind === RECORD ? durable - 1 : durable;
     if (kind === TRAILER || sequence < next || sequence > last) return true;
@@ -53,18 +53,18 @@ export async function identify(
   files: Files,
   paths: readonly string[],
   offset: number,
-  seed: number,
+  salt: number,
   from: number,
   to: number,
-): Promise<ReadonlyMap<number, Identity>> {
-  const known = new Map<number, Identity>();
+): Promise<ReadonlyMap<number, RecordIdentity>> {
+  const known = new Map<number, RecordIdentity>();
   for (const [index, path] of paths.entries()) {
     if (known.size === to - from) break;
     const file = await files.open(path, "read");
     try {
       const window = new FileWindow(file, await file.size());
       const start = index === 0 ? offset : HEADER_BYTES;
-      await searchFrames(window, start, window.size, seed, (frame, _, status) => {
+      await searchFrames(window, start, window.size, salt, (frame, _, status) => {
         if (frame.kind === INVENTORY && status === INTACT) {
           const payload = window.bytes.slice(frame.payloadStart, frame.payloadEnd);
           readInventory(payload, from, to, known);

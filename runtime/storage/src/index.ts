@@ -1,7 +1,7 @@
 export { type Visitor } from "./checkpoint-file.ts";
 export { type CheckpointItem, type CheckpointRecords } from "./checkpointer.ts";
 export { DataDirectory, type DataDirectoryOptions, type Identity, INIT_NAME, WAL_NAME } from "./data-directory.ts";
-export { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
+export { type Disk, type DiskFile, type Done, type Callback, type OpenMode } from "./disk.ts";
 export { diskError, type Owner, StorageError, type StorageFault } from "./errors.ts";
 export { MAX_RECORD_BYTES } from "./frame.ts";
 export { loadLmdb } from "./load-lmdb.ts";
@@ -10,7 +10,14 @@ export { otherLogs, placeLog } from "./log-directory.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
 export { replaceFile } from "./replace-file.ts";
 export { type DiskOperation, type DiskFault, SimulatedDisk } from "./simulated-disk.ts";
-export { copiesOf, mendSmallFile, type ParseFields, readOrEmpty, readSmallFile, writeSmallFile } from "./small-file.ts";
+export {
+  copiesOf,
+  repairSmallFile,
+  type ParseFields,
+  readOrEmpty,
+  readSmallFile,
+  writeSmallFile,
+} from "./small-file.ts";
 export { syncDirectorySync } from "./sync-directory.ts";
 export { scanBlocks } from "./unreadable-blocks.ts";
 export { Wal } from "./wal.ts";

@@ -21,7 +21,7 @@ const ENTRY_BYTES = 6;
 const FIRST_BYTES = 4096;
 
 /** Group and placeholder of a record. */
-export interface Identity {
+export interface RecordIdentity {
   readonly group: number;
   /** Empty if the record has no placeholder. */
   readonly placeholder: Uint8Array;
@@ -120,7 +120,12 @@ export class Inventory {
 /**
  * Reads an inventory, and adds its records in `[from, to)` to `known`. Returns the sequence number of its last record.
  */
-export function readInventory(payload: Uint8Array, from: number, to: number, known: Map<number, Identity>): number {
+export function readInventory(
+  payload: Uint8Array,
+  from: number,
+  to: number,
+  known: Map<number, RecordIdentity>,
+): number {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < HEAD_BYTES) return 0;
   let sequence = readUint53(view, 0);

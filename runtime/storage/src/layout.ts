@@ -6,7 +6,7 @@
  *     spare-<group>-<sequence>.bin          stands in for that checkpoint if it is damaged (see checkpoint-file.ts)
  *     *.tmp                                 of the same names, or prepared.tmp: unfinished, never read
  *
- * All of them begin with the same 32 bytes: magic, u32 version, u32 seed
+ * All of them begin with the same 32 bytes: magic, u32 version, u32 salt
  * of the checksums, u32 group, u64 argument (a segment's preallocated bytes, a
  * checkpoint's sequence), u32 zero, u32 CRC-32C of the 28 bytes before it.
  */
@@ -28,8 +28,8 @@ const MAGIC = { segment: 0x4c41_5751, checkpoint: 0x504b_4351 } as const;
 /** The header of a file. */
 export interface Header {
   readonly type: "segment" | "checkpoint";
-  /** The seed for the checksums of the file's frames. */
-  readonly seed: number;
+  /** The salt for the checksums of the file's frames. */
+  readonly salt: number;
   /** The group of a checkpoint; 0 in a segment. */
   readonly group: number;
   /** For a segment, its preallocated size in bytes. For a checkpoint, its sequence number. */
@@ -42,7 +42,7 @@ export function encodeHeader(header: Header, version: number = FORMAT_VERSION): 
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC[header.type], true);
   view.setUint32(4, version, true);
-  view.setUint32(8, header.seed, true);
+  view.setUint32(8, header.salt, true);
   view.setUint32(12, header.group, true);
   writeUint53(view, 16, header.argument);
   view.setUint32(28, crc32c(bytes, 0, 28), true);
@@ -64,7 +64,7 @@ export function decodeHeader(bytes: Uint8Array, type: Header["type"], path: stri
   if (found !== FORMAT_VERSION) {
     throw new StorageError({ code: "unsupportedFormat", path, found, supported: FORMAT_VERSION });
   }
-  return { type, seed: view.getUint32(8, true), group: view.getUint32(12, true), argument: readUint53(view, 16) };
+  return { type, salt: view.getUint32(8, true), group: view.getUint32(12, true), argument: readUint53(view, 16) };
 }
 
 /** The name of the segment that begins with this sequence number. */

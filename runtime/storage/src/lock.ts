@@ -90,7 +90,7 @@ export class DirectoryLock {
     // without a socket stale.
     const closeSocket = await listenIn(directory, name + SOCKET);
     try {
-      await raise(files, path, self);
+      await createLockFile(files, path, self);
     } catch (error) {
       closeSocket();
       throw error;
@@ -132,7 +132,7 @@ export class DirectoryLock {
   }
 }
 
-async function raise(files: Files, path: string, self: ProcessIdentity): Promise<void> {
+async function createLockFile(files: Files, path: string, self: ProcessIdentity): Promise<void> {
   try {
     const file = await files.open(path, "create");
     await file.close();

@@ -66,7 +66,7 @@ test("the log stays where it is if the setting names its usual place", async (t)
   isIn(wal);
 });
 
-test("another directory is refused until the log is moved there, and a missing log is never created anew", async (t) => {
+test("a changed log directory is refused until the log is moved there, and a missing log is never created anew", async (t) => {
   const { directory, logDir, target, isIn } = await withLog(t);
   const other = `${logDir}-other`;
   placeLog(directory, logDir);

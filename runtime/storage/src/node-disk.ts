@@ -18,7 +18,7 @@
 
 import fs from "node:fs";
 
-import { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
+import { type Disk, type DiskFile, type Done, type Callback, type OpenMode } from "./disk.ts";
 
 const ONE_CALL: boolean = process.platform === "linux";
 
@@ -33,7 +33,7 @@ export const unsyncedDisk: Disk = diskWith(false);
 
 function diskWith(isSynced: boolean): Disk {
   return {
-    open(path: string, mode: OpenMode, done: Got<DiskFile>): void {
+    open(path: string, mode: OpenMode, done: Callback<DiskFile>): void {
       fs.open(path, flagsOf(mode, isSynced), 0o600, (error, descriptor) => {
         if (!error) done(null, new NodeFile(descriptor, isSynced));
         else done(error, undefined);
@@ -48,7 +48,7 @@ function diskWith(isSynced: boolean): Disk {
     makeDirectory(path: string, done: Done): void {
       fs.mkdir(path, 0o700, orNull(done));
     },
-    list(path: string, done: Got<readonly string[]>): void {
+    list(path: string, done: Callback<readonly string[]>): void {
       fs.readdir(path, orNull(done));
     },
     syncDirectory(path: string, done: Done): void {
@@ -100,7 +100,7 @@ class NodeFile implements DiskFile {
     this.isSynced = isSynced;
   }
 
-  read(into: Uint8Array, length: number, position: number, done: Got<number>): void {
+  read(into: Uint8Array, length: number, position: number, done: Callback<number>): void {
     fs.read(this.descriptor, into, 0, length, position, orNull(done));
   }
 
@@ -117,7 +117,7 @@ class NodeFile implements DiskFile {
     else setImmediate(done, null);
   }
 
-  size(done: Got<number>): void {
+  size(done: Callback<number>): void {
     fs.fstat(this.descriptor, (error, stats) => {
       if (!error) done(null, stats.size);
       else done(error, undefined);

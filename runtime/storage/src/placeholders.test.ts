@@ -39,8 +39,8 @@ function frames(bytes: Uint8Array): { offset: number; payload: number; end: numb
   const cursor = new FrameCursor();
   const found = [];
   for (let offset = HEADER_BYTES; ; offset += cursor.size) {
-    const seed = view.getUint32(8, true);
-    const status = cursor.read(bytes, view, offset, bytes.length - offset, seed);
+    const salt = view.getUint32(8, true);
+    const status = cursor.read(bytes, view, offset, bytes.length - offset, salt);
     if (status !== INTACT) return found;
     const { payloadStart, payloadEnd, kind } = cursor;
     if (kind === RECORD) found.push({ offset, payload: payloadStart, end: payloadEnd });

@@ -24,7 +24,7 @@ import { StorageError } from "./errors.ts";
 import { BLOCK_BYTES, FileWindow } from "./file-window.ts";
 import { CONTROL_GROUP, FrameCursor, INVENTORY, MARK, PARTIAL, RECORD, SEAL, INTACT } from "./frame.ts";
 import { findNext, identify } from "./hole.ts";
-import { type Identity, Inventory, readInventory } from "./inventory.ts";
+import { type RecordIdentity, Inventory, readInventory } from "./inventory.ts";
 import {
   checkpointName,
   decodeHeader,
@@ -35,11 +35,11 @@ import {
   spareName,
 } from "./layout.ts";
 import { decodeManifest, type Manifest, Retention } from "./retention.ts";
-import { type Behind, findTail, type Tail } from "./tail.ts";
+import { type Remainder, findTail, type Tail } from "./tail.ts";
 
 /** The state of a recovered log. */
 export interface Recovered {
-  readonly seed: number;
+  readonly salt: number;
   /** Sequence number of the next record. */
   readonly next: number;
   readonly retention: Retention;
@@ -66,11 +66,11 @@ export class Recovery {
   private lost = 0;
   private readonly damagedCheckpoints: string[] = [];
   /** The first error that the visitor threw on a record. It is rethrown once the whole log has been checked. */
-  private refusal: { readonly error: unknown } | undefined;
+  private visitorError: { readonly error: unknown } | undefined;
   /** Paths of the current segment and of the later ones. */
   private paths: readonly string[] = [];
   private manifest: Manifest | undefined;
-  private seed: number | undefined;
+  private salt: number | undefined;
   /** The next expected sequence number. */
   private next = 1;
   /** When replaying a log that is in use, the sequence number at which to stop. Undefined in a normal recovery. */
@@ -86,7 +86,7 @@ export class Recovery {
    * Caches the result of scanning the last segment from an invalid frame to its end. `offset` is the position of that
    * frame.
    */
-  private behind: { readonly offset: number; readonly found: Behind } | undefined;
+  private remainder: { readonly offset: number; readonly found: Remainder } | undefined;
 
   constructor(files: Files, directory: string, visitor: Visitor) {
     this.files = files;
@@ -109,11 +109,11 @@ export class Recovery {
       return listing;
     }
     const tail = await this.readFiles(listing);
-    this.checkClaims(first);
-    if (this.refusal !== undefined) throw this.refusal.error;
-    if (tail === undefined || this.seed === undefined) throw this.missing(first);
-    const { seed, next, retention, manifest, inventory, lost, damagedCheckpoints } = this;
-    return { seed, next, retention, tail, listing, manifest, inventory, lost, damagedCheckpoints };
+    this.checkManifest(first);
+    if (this.visitorError !== undefined) throw this.visitorError.error;
+    if (tail === undefined || this.salt === undefined) throw this.missing(first);
+    const { salt, next, retention, manifest, inventory, lost, damagedCheckpoints } = this;
+    return { salt, next, retention, tail, listing, manifest, inventory, lost, damagedCheckpoints };
   }
 
   /**
@@ -133,7 +133,7 @@ export class Recovery {
       checkpoints: listing.checkpoints.filter(({ group }) => groups.has(group)),
       segments: listing.segments.filter((start) => start < end),
     });
-    if (this.refusal !== undefined) throw this.refusal.error;
+    if (this.visitorError !== undefined) throw this.visitorError.error;
   }
 
   private async readFiles({
@@ -174,7 +174,7 @@ export class Recovery {
       if (following !== undefined) {
         return { path, capacity, offset, markStart: offset, endsWithMark: true, garbageEnd: offset };
       }
-      const { marked, garbageEnd } = await this.lookBehind(window, offset);
+      const { marked, garbageEnd } = await this.scanRemainder(window, offset);
       if (marked >= this.next || this.checkpointsBeyond()) throw this.corrupt(path, offset);
       // Do not treat an unreadable part as a torn tail, because it may hold durable records.
       const { unreadable } = window;
@@ -194,11 +194,11 @@ export class Recovery {
     await window.load(0, HEADER_BYTES);
     const { path } = window.file;
     const header = decodeHeader(window.bytes, "segment", path);
-    if (header === undefined || (this.seed ?? header.seed) !== header.seed) {
+    if (header === undefined || (this.salt ?? header.salt) !== header.salt) {
       throw this.corrupt(path, 0);
     }
     if (window.size < header.argument) throw this.corrupt(path, window.size);
-    this.seed = header.seed;
+    this.salt = header.salt;
     return header.argument;
   }
 
@@ -208,13 +208,13 @@ export class Recovery {
    */
   private async readFrames(window: FileWindow, limit: number): Promise<number> {
     const { cursor } = this;
-    const seed = this.seed ?? 0;
+    const salt = this.salt ?? 0;
     let offset = HEADER_BYTES;
     [this.markStart, this.markEnd, this.sealed] = [offset, offset, false];
     for (;;) {
       if (this.next === this.end) return offset;
       const at = offset - window.start;
-      const status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
+      const status = cursor.read(window.bytes, window.view, at, window.size - offset, salt);
       if (status === PARTIAL && (await window.extend(offset, cursor.size))) continue;
       const fits = status === INTACT && cursor.sequence === this.next;
       if (fits && this.accept(window, offset, limit)) {
@@ -222,7 +222,7 @@ export class Recovery {
         if (cursor.kind === SEAL) return offset;
         continue;
       }
-      const goesOn = await this.bridge(window, offset, limit);
+      const goesOn = await this.skipDamage(window, offset, limit);
       if (goesOn === undefined) return offset;
       offset = goesOn;
       await window.load(offset, 0);
@@ -269,11 +269,11 @@ export class Recovery {
    * visitor may fail on valid records, and the missing checkpoint is the better error to report.
    */
   private visit(group: number, record: Uint8Array): void {
-    if (this.refusal !== undefined) return;
+    if (this.visitorError !== undefined) return;
     try {
       this.visitor(group, record);
     } catch (error) {
-      this.refusal = { error };
+      this.visitorError = { error };
     }
   }
 
@@ -290,13 +290,13 @@ export class Recovery {
    * Handles an invalid frame at `offset`. If the lost records were once durable, their placeholders are replayed in
    * their place. Returns the offset at which the log continues, or undefined if this segment has no further frames.
    */
-  private async bridge(window: FileWindow, offset: number, limit: number): Promise<number | undefined> {
+  private async skipDamage(window: FileWindow, offset: number, limit: number): Promise<number | undefined> {
     const isLast = this.paths.length === 1;
-    const durable = isLast ? (await this.lookBehind(window, offset)).marked : limit;
+    const durable = isLast ? (await this.scanRemainder(window, offset)).marked : limit;
     if (durable < this.next) return undefined;
-    const seed = this.seed ?? 0;
+    const salt = this.salt ?? 0;
     const { path } = window.file;
-    const found = await findNext(window, offset, seed, this.next, durable);
+    const found = await findNext(window, offset, salt, this.next, durable);
     if (found === undefined && isLast) throw this.corrupt(path, offset);
     const end = found?.sequence ?? durable;
     // The search has found the very frame that was just rejected, with valid checksums and the expected sequence
@@ -305,7 +305,7 @@ export class Recovery {
       throw this.corrupt(path, offset);
     }
     if (end > this.next) {
-      const known = await identify(this.files, this.paths, offset, seed, this.next, end);
+      const known = await identify(this.files, this.paths, offset, salt, this.next, end);
       while (this.next < end) this.substitute(path, offset, known.get(this.next));
     }
     if (found === undefined) return undefined;
@@ -318,7 +318,7 @@ export class Recovery {
    * Passes the next record's placeholder to the visitor, in place of the lost record. Fails if a needed record has no
    * placeholder.
    */
-  private substitute(path: string, offset: number, identity: Identity | undefined): void {
+  private substitute(path: string, offset: number, identity: RecordIdentity | undefined): void {
     if (identity === undefined) throw this.corrupt(path, offset);
     const { group, placeholder } = identity;
     if (group === CONTROL_GROUP) {
@@ -333,11 +333,11 @@ export class Recovery {
     this.next++;
   }
 
-  private async lookBehind(window: FileWindow, offset: number): Promise<Behind> {
-    if (this.behind?.offset !== offset) {
-      this.behind = { offset, found: await findTail(window, offset, this.seed ?? 0) };
+  private async scanRemainder(window: FileWindow, offset: number): Promise<Remainder> {
+    if (this.remainder?.offset !== offset) {
+      this.remainder = { offset, found: await findTail(window, offset, this.salt ?? 0) };
     }
-    return this.behind.found;
+    return this.remainder.found;
   }
 
   /**
@@ -355,7 +355,7 @@ export class Recovery {
    * Checks that no file is missing, using the log's manifest, which lists the required files. Without a manifest, the
    * log must start at record 1.
    */
-  private checkClaims(first: number): void {
+  private checkManifest(first: number): void {
     const claimed = this.manifest?.first ?? 1;
     if (first > claimed) throw this.missing(claimed);
     for (const [group, sequence] of this.manifest?.checkpoints ?? []) {

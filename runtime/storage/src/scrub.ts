@@ -18,7 +18,7 @@ import type { Retention } from "./retention.ts";
 export interface ScrubbedLog {
   readonly files: Files;
   readonly directory: string;
-  readonly seed: number;
+  readonly salt: number;
   readonly retention: Retention;
   /** The sequence number of the last durable record. */
   readonly durable: () => number;
@@ -73,7 +73,7 @@ function checksOf(log: ScrubbedLog): Checks {
 
 /** Reads the records from `first` up to, but not including, `end`. @throws StorageError if any of their frames is invalid. */
 async function readSegment(
-  { files, seed }: ScrubbedLog,
+  { files, salt }: ScrubbedLog,
   path: string,
   first: number,
   end: number,
@@ -85,12 +85,12 @@ async function readSegment(
     const cursor = new FrameCursor();
     await window.load(0, HEADER_BYTES);
     const header = decodeHeader(window.bytes, "segment", path);
-    if (header?.seed !== seed || window.size < header.argument) {
+    if (header?.salt !== salt || window.size < header.argument) {
       throw new StorageError({ code: "corruptRecord", path, offset: 0 });
     }
     for (let [offset, sequence] = [HEADER_BYTES, first]; sequence < end;) {
       const at = offset - window.start;
-      const status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
+      const status = cursor.read(window.bytes, window.view, at, window.size - offset, salt);
       if (status === PARTIAL && (await window.extend(offset, cursor.size))) continue;
       if (status !== INTACT || cursor.sequence !== sequence || cursor.kind === SEAL) {
         throw new StorageError({ code: "corruptRecord", path, offset, sequence });

@@ -17,7 +17,7 @@ export async function searchFrames(
   window: FileWindow,
   from: number,
   to: number,
-  seed: number,
+  salt: number,
   found: Found,
 ): Promise<void> {
   const cursor = new FrameCursor();
@@ -25,7 +25,7 @@ export async function searchFrames(
   while (offset < to && offset + FRAME_HEADER_BYTES <= window.size) {
     if (offset < window.start || offset >= window.end) await window.load(offset, 0);
     const at = offset - window.start;
-    let status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
+    let status = cursor.read(window.bytes, window.view, at, window.size - offset, salt);
     if (status === PARTIAL) {
       if (await window.extend(offset, cursor.size)) continue;
       status = BAD;

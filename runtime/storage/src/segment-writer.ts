@@ -27,8 +27,8 @@ const LARGE_BATCH_BYTES = 32 * 1024;
 export interface SegmentSettings {
   readonly files: Files;
   readonly directory: string;
-  /** Seed of the checksums of the log. */
-  readonly seed: number;
+  /** Salt of the checksums of the log. */
+  readonly salt: number;
   /** Maximum preallocated size of a segment, in bytes. */
   readonly segmentBytes: number;
   /** Called with the error of a background operation. */
@@ -44,11 +44,11 @@ export interface OpenSegment {
 
 /** Creates an empty segment under a temporary name and syncs it. */
 export async function prepareSegment(
-  settings: Pick<SegmentSettings, "files" | "directory" | "seed">,
+  settings: Pick<SegmentSettings, "files" | "directory" | "salt">,
   capacity: number,
   isSparse: boolean = false,
 ): Promise<OpenSegment> {
-  const { files, seed } = settings;
+  const { files, salt } = settings;
   const path = join(settings.directory, PREPARED_NAME);
   const file = await files.open(path, "create");
   try {
@@ -57,7 +57,7 @@ export async function prepareSegment(
       await file.write(zeros, Math.min(zeros.length, capacity - at), at);
       if (capacity > FLUSH_BYTES) await file.sync();
     }
-    const header = encodeHeader({ type: "segment", seed, group: 0, argument: capacity });
+    const header = encodeHeader({ type: "segment", salt, group: 0, argument: capacity });
     await file.write(header, header.length, 0);
     await file.sync();
   } finally {
@@ -129,7 +129,7 @@ export class SegmentWriter {
     const next = await (this.prepared ?? this.prepare());
     await nameSegment(this.settings, next, first);
     this.prepared = undefined;
-    this.sealing = seal(this.current.file, this.offset, this.settings.seed, first);
+    this.sealing = seal(this.current.file, this.offset, this.settings.salt, first);
     this.sealing.catch((error: unknown) => this.settings.onFailure(error));
     this.current = next;
     this.isAbandoned = false;
@@ -163,9 +163,9 @@ export class SegmentWriter {
 }
 
 /** Ends a segment with a seal frame, which records that the next segment exists, and closes the file. */
-async function seal(file: OpenFile, offset: number, seed: number, first: number): Promise<void> {
+async function seal(file: OpenFile, offset: number, salt: number, first: number): Promise<void> {
   const bytes = new Uint8Array(frameBytes(0));
-  writeFrame(bytes, new DataView(bytes.buffer), 0, seed, SEAL, 0, first);
+  writeFrame(bytes, new DataView(bytes.buffer), 0, salt, SEAL, 0, first);
   await file.writeDurably(bytes, bytes.length, offset);
   await file.close();
 }

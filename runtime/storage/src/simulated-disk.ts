@@ -11,7 +11,7 @@
 
 import { basename, dirname } from "node:path";
 
-import { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
+import { type Disk, type DiskFile, type Done, type Callback, type OpenMode } from "./disk.ts";
 
 const SECTOR_BYTES = 512;
 
@@ -38,7 +38,7 @@ export interface DiskOperation {
 /** What the `fault` hook decides: `undefined` for success, a system error code, or a crash during the operation. */
 export type DiskFault = undefined | "crash" | `E${string}`;
 
-interface Node {
+interface Inode {
   /** The content that the running system reads. */
   bytes: Uint8Array;
   size: number;
@@ -50,8 +50,8 @@ interface Node {
 }
 
 interface Entries {
-  readonly current: Map<string, Node>;
-  readonly durable: Map<string, Node>;
+  readonly current: Map<string, Inode>;
+  readonly durable: Map<string, Inode>;
 }
 
 /**
@@ -84,10 +84,10 @@ export class SimulatedDisk implements Disk {
    */
   restart(powerCut: boolean): SimulatedDisk {
     const next = new SimulatedDisk(this.random);
-    const nodes = new Map<Node, Node>();
+    const nodes = new Map<Inode, Inode>();
     for (const [path, entries] of this.directories) {
-      const current = new Map<string, Node>();
-      const durable = new Map<string, Node>();
+      const current = new Map<string, Inode>();
+      const durable = new Map<string, Inode>();
       for (const name of new Set([...entries.current.keys(), ...entries.durable.keys()])) {
         const [now, before] = [entries.current.get(name), entries.durable.get(name)];
         const node = powerCut && now !== before && this.random() < 0.5 ? before : now;
@@ -112,7 +112,7 @@ export class SimulatedDisk implements Disk {
   /** Replaces a file instantly and durably, bypassing the fault hook, as if done while the process was down. */
   overwrite(path: string, content: Uint8Array): void {
     const entries = this.entries(path);
-    const node = emptyNode();
+    const node = emptyInode();
     node.bytes = content.slice();
     node.durable = content.slice();
     node.size = content.length;
@@ -131,7 +131,7 @@ export class SimulatedDisk implements Disk {
     return [...(this.directories.get(withSlashes(path))?.current.keys() ?? [])].toSorted();
   }
 
-  open(path: string, mode: OpenMode, done: Got<DiskFile>): void {
+  open(path: string, mode: OpenMode, done: Callback<DiskFile>): void {
     const finish = answer(done);
     this.run("open", path, finish.fail, () => {
       const entries = this.entries(path);
@@ -140,7 +140,7 @@ export class SimulatedDisk implements Disk {
       if (entries === undefined) return finish.fail(systemError("ENOENT", path));
       if (mode === "create") {
         if (node !== undefined) return finish.fail(systemError("EEXIST", path));
-        node = emptyNode();
+        node = emptyInode();
         entries.current.set(name, node);
       }
       if (node === undefined) return finish.fail(systemError("ENOENT", path));
@@ -178,7 +178,7 @@ export class SimulatedDisk implements Disk {
     });
   }
 
-  list(path: string, done: Got<readonly string[]>): void {
+  list(path: string, done: Callback<readonly string[]>): void {
     const finish = answer(done);
     this.run("list", path, finish.fail, () => {
       if (!this.directories.has(withSlashes(path))) return finish.fail(systemError("ENOENT", path));
@@ -237,7 +237,7 @@ export class SimulatedDisk implements Disk {
     return this.directories.get(withSlashes(dirname(path)));
   }
 
-  private survivor(node: Node, powerCut: boolean, known: Map<Node, Node>): Node {
+  private survivor(node: Inode, powerCut: boolean, known: Map<Inode, Inode>): Inode {
     let survivor = known.get(node);
     if (survivor !== undefined) return survivor;
     survivor = powerCut ? this.cutPower(node) : copyOf(node);
@@ -245,8 +245,8 @@ export class SimulatedDisk implements Disk {
     return survivor;
   }
 
-  private cutPower(node: Node): Node {
-    const survivor = emptyNode();
+  private cutPower(node: Inode): Inode {
+    const survivor = emptyInode();
     const grown = node.size !== node.durableSize && this.random() < 0.5;
     survivor.size = grown ? node.size : node.durableSize;
     survivor.bytes = new Uint8Array(survivor.size);
@@ -269,15 +269,15 @@ export class SimulatedDisk implements Disk {
 class SimulatedFile implements DiskFile {
   private readonly disk: SimulatedDisk;
   private readonly path: string;
-  private readonly node: Node;
+  private readonly node: Inode;
 
-  constructor(disk: SimulatedDisk, path: string, node: Node) {
+  constructor(disk: SimulatedDisk, path: string, node: Inode) {
     this.disk = disk;
     this.path = path;
     this.node = node;
   }
 
-  read(into: Uint8Array, length: number, position: number, done: Got<number>): void {
+  read(into: Uint8Array, length: number, position: number, done: Callback<number>): void {
     const finish = answer(done);
     this.disk.run("read", this.path, finish.fail, () => {
       const { node } = this;
@@ -324,7 +324,7 @@ class SimulatedFile implements DiskFile {
     this.disk.run("sync", this.path, done, effect, () => this.node.dirty.clear());
   }
 
-  size(done: Got<number>): void {
+  size(done: Callback<number>): void {
     const finish = answer(done);
     this.disk.run("size", this.path, finish.fail, () => finish.give(this.node.size));
   }
@@ -357,12 +357,12 @@ class SimulatedFile implements DiskFile {
   }
 }
 
-function emptyNode(): Node {
+function emptyInode(): Inode {
   const nothing = new Uint8Array(0);
   return { bytes: nothing, size: 0, durable: nothing, durableSize: 0, dirty: new Set() };
 }
 
-function copyOf(node: Node): Node {
+function copyOf(node: Inode): Inode {
   return {
     bytes: node.bytes.slice(),
     size: node.size,
@@ -383,7 +383,7 @@ function systemError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: simulated, ${path}`), { code });
 }
 
-function answer<T>(done: Got<T>): { fail: Done; give: (value: T) => void } {
+function answer<T>(done: Callback<T>): { fail: Done; give: (value: T) => void } {
   return { fail: (error) => done(error, undefined), give: (value) => done(null, value) };
 }
 

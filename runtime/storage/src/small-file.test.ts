@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { copiesOf, mendSmallFile, type ParseFields, readSmallFile, writeSmallFile } from "./small-file.ts";
+import { copiesOf, repairSmallFile, type ParseFields, readSmallFile, writeSmallFile } from "./small-file.ts";
 
 const FIELDS = { names: ["a", "b"] };
 const parse: ParseFields<object> = ({ names }) => (Array.isArray(names) ? { names } : undefined);
@@ -16,7 +16,7 @@ function written(t: TestContext): string {
   return path.join(root, "small.json");
 }
 
-test("no wrong bit and no truncation of one copy changes what is read, and mending restores that copy", (t) => {
+test("no wrong bit and no truncation of one copy changes what is read, and a repair restores that copy", (t) => {
   const file = written(t);
   const intact = fs.readFileSync(file);
   for (const copy of copiesOf(file)) {
@@ -29,7 +29,7 @@ test("no wrong bit and no truncation of one copy changes what is read, and mendi
       fs.truncateSync(copy, length);
       assert.deepEqual(readSmallFile(file, parse), FIELDS);
     }
-    assert.deepEqual(mendSmallFile(file, parse), [copy]);
+    assert.deepEqual(repairSmallFile(file, parse), [copy]);
     assert.deepEqual(fs.readFileSync(copy), intact);
   }
 });
@@ -37,15 +37,15 @@ test("no wrong bit and no truncation of one copy changes what is read, and mendi
 test("an operator can edit a file by leaving out its checksum, and can delete it", (t) => {
   const file = written(t);
   fs.writeFileSync(file, '{ "names": ["a"] }');
-  assert.deepEqual(mendSmallFile(file, parse), []);
+  assert.deepEqual(repairSmallFile(file, parse), []);
   fs.truncateSync(file);
   assert.deepEqual(readSmallFile(file, parse), { names: ["a"] });
   fs.rmSync(file);
-  assert.deepEqual([mendSmallFile(file, parse), readSmallFile(file, parse)], [[], undefined]);
+  assert.deepEqual([repairSmallFile(file, parse), readSmallFile(file, parse)], [[], undefined]);
 });
 
 test("a file without an intact copy is reported, and stays as it is", (t) => {
   const file = written(t);
   for (const copy of copiesOf(file)) fs.truncateSync(copy, 20);
-  assert.deepEqual([mendSmallFile(file, parse), readSmallFile(file, parse)], [[], "damaged"]);
+  assert.deepEqual([repairSmallFile(file, parse), readSmallFile(file, parse)], [[], "damaged"]);
 });

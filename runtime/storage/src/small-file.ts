@@ -40,7 +40,7 @@ export function writeSmallFile(file: string, fields: object): void {
 }
 
 /** Restores both copies of a small file from the first intact one. Returns the paths of those that were damaged. */
-export function mendSmallFile(file: string, parse: ParseFields<object>): readonly string[] {
+export function repairSmallFile(file: string, parse: ParseFields<object>): readonly string[] {
   const fieldsIfValid: ParseFields<object> = (fields) => parse(fields) && fields;
   const fields = readSmallFile(file, fieldsIfValid);
   if (fields === undefined || fields === "damaged") return [];
@@ -72,7 +72,7 @@ function checksumOf(fields: object): number {
 
 /**
  * Reads a file that has a second copy. One that is missing, or that the device cannot read, is as good as a damaged one.
- * @throws StorageError `io` for other errors, which are the operator's to mend.
+ * @throws StorageError `io` for other errors, which are the operator's to fix.
  */
 export function readOrEmpty(file: string): Buffer {
   try {

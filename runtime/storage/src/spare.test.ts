@@ -77,7 +77,7 @@ test("wherever a checkpoint is damaged or cut short, its spare supplies the rest
   );
 });
 
-test("a damaged spare costs nothing, is found by the scrub, and is replaced with its checkpoint", async (t) => {
+test("a damaged spare loses no record, is found by the scrub, and is replaced with its checkpoint", async (t) => {
   const { directory, spare } = await written(t);
   fs.truncateSync(spare, 50);
   const { wal, records } = await open(directory);
@@ -89,7 +89,7 @@ test("a damaged spare costs nothing, is found by the scrub, and is replaced with
   assert.ok(!fs.existsSync(spare));
 });
 
-test("a spare that is damaged too, or belongs to another checkpoint, does not stand in", async (t) => {
+test("a spare that is damaged too, or belongs to another checkpoint, is not used for recovery", async (t) => {
   const [{ directory, file, spare }, other] = [await written(t), await written(t)];
   fs.truncateSync(file, 100);
   for (const content of [fs.readFileSync(spare).subarray(0, -8), fs.readFileSync(other.spare)]) {

@@ -27,7 +27,7 @@ export interface Tail {
 }
 
 /** What a segment contains after its last valid frame. */
-export interface Behind {
+export interface Remainder {
   /**
    * All records below this sequence number were durable, as proved by a frame found after the invalid one. -1 if there
    * is no such frame.
@@ -41,7 +41,7 @@ export interface Behind {
 }
 
 /** Examines a segment from an invalid frame to its end. */
-export async function findTail(window: FileWindow, offset: number, seed: number): Promise<Behind> {
+export async function findTail(window: FileWindow, offset: number, salt: number): Promise<Remainder> {
   let garbageEnd = offset;
   for (let start = offset; start < window.size; start = window.end) {
     await window.load(start, PIECE_BYTES);
@@ -50,7 +50,7 @@ export async function findTail(window: FileWindow, offset: number, seed: number)
     if (used > 0) garbageEnd = start + used;
   }
   let marked = -1;
-  await searchFrames(window, offset, garbageEnd, seed, ({ kind, sequence }) => {
+  await searchFrames(window, offset, garbageEnd, salt, ({ kind, sequence }) => {
     if (kind === MARK || kind === SEAL) marked = Math.max(marked, sequence);
     return true;
   });
@@ -65,7 +65,7 @@ export async function findTail(window: FileWindow, offset: number, seed: number)
  */
 export async function repairTail(
   file: OpenFile,
-  seed: number,
+  salt: number,
   next: number,
   tail: Pick<Tail, "offset" | "markStart" | "endsWithMark" | "garbageEnd">,
 ): Promise<number> {
@@ -79,7 +79,7 @@ export async function repairTail(
   }
   if (tail.endsWithMark) return tail.offset;
   const mark = new Uint8Array(frameBytes(0));
-  writeFrame(mark, new DataView(mark.buffer), 0, seed, MARK, 0, next);
+  writeFrame(mark, new DataView(mark.buffer), 0, salt, MARK, 0, next);
   await file.writeDurably(mark, mark.length, tail.offset);
   return tail.offset + mark.length;
 }

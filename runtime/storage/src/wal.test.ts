@@ -154,7 +154,7 @@ test("neither a mark without records nor a batch larger than a segment creates a
   await (await reopen(disk, model)).wal.close();
 });
 
-test("a hint brings along the mark for the record before it, and gets no write for a mark of its own", async () => {
+test("writing a hint marks the earlier records as durable, but no extra write marks the hint itself", async () => {
   const { wal, idle } = await open(new SimulatedDisk(), new Model());
   for (const isHint of [false, true]) {
     wal.append(0, Uint8Array.of(1), undefined, isHint);

@@ -35,7 +35,7 @@ import { repairTail } from "./tail.ts";
 import { newStatistics, type StartTimer, type WalOptions, type WalStatistics } from "./wal-options.ts";
 
 const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;
-const SPARE_BATCHES = 2;
+const POOLED_BATCHES = 2;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
@@ -48,7 +48,7 @@ export class Wal {
   /** The paths of the checkpoints that were damaged when the log was opened, so that their spares were read. */
   readonly damagedCheckpoints: readonly string[];
   private readonly options: WalOptions;
-  private readonly seed: number;
+  private readonly salt: number;
   private readonly batchBytes: number;
   private readonly idleMarkMs: number;
   private readonly startTimer: StartTimer;
@@ -70,15 +70,15 @@ export class Wal {
    */
   private marked: number;
   /** Sequence number of the last record that is not a hint. The log writes a mark of its own only for those. */
-  private lastVital = 0;
+  private lastNonHint = 0;
   /**
-   * The batch that new records go into. Full batches wait in `cut`, `writing` is on its way to the disk, and `spare`
+   * The batch that new records go into. Full batches wait in `full`, `writing` is on its way to the disk, and `pool`
    * holds empty ones for reuse.
    */
   private filling: Batch = new Batch();
-  private readonly cut: Batch[] = [];
+  private readonly full: Batch[] = [];
   private writing: Batch | undefined;
-  private readonly spare: Batch[] = [];
+  private readonly pool: Batch[] = [];
   private pending = 0;
   private writeStarted = 0;
   private closing = false;
@@ -116,11 +116,11 @@ export class Wal {
   }
 
   private static async start(options: WalOptions, files: Files, recovered: Omit<Recovered, "listing">): Promise<Wal> {
-    const { seed, next, tail } = recovered;
+    const { salt, next, tail } = recovered;
     const file = await files.open(tail.path, "log");
     let offset: number;
     try {
-      offset = await repairTail(file, seed, next, tail);
+      offset = await repairTail(file, salt, next, tail);
     } catch (error) {
       await file.close();
       throw error;
@@ -130,7 +130,7 @@ export class Wal {
       const onFailure = (error: unknown): void => wal.fail(error);
       const current = { file, capacity: tail.capacity };
       const { first } = recovered.retention.segments.at(-1) ?? { first: 1 };
-      const settings = { files, directory, seed, segmentBytes, onFailure };
+      const settings = { files, directory, salt, segmentBytes, onFailure };
       return new SegmentWriter(settings, current, first, offset);
     });
   }
@@ -142,7 +142,7 @@ export class Wal {
     segments: (wal: Wal) => SegmentWriter,
   ) {
     this.options = options;
-    this.seed = recovered.seed;
+    this.salt = recovered.salt;
     this.next = recovered.next;
     this.durable = this.next - 1;
     this.marked = this.durable;
@@ -207,7 +207,7 @@ export class Wal {
    * @throws StorageError if the log has failed earlier or is `closed`, and `recordTooLarge` beyond 64 MiB.
    */
   append(group: number, record: Uint8Array, placeholder: Uint8Array = NOTHING, isHint = false): number {
-    this.refuseIfOver();
+    this.checkOpen();
     invariant(group >>> 0 === group && group !== CONTROL_GROUP, "a group must be a uint32 below the highest one");
     if (record.length > MAX_RECORD_BYTES) {
       const [bytes, limit] = [record.length, MAX_RECORD_BYTES];
@@ -235,7 +235,7 @@ export class Wal {
    * @throws StorageError if the log has failed earlier or is `closed`.
    */
   checkpoint(group: number, records: CheckpointRecords): void {
-    this.refuseIfOver();
+    this.checkOpen();
     invariant(group >>> 0 === group && group !== CONTROL_GROUP, "a group must be a uint32 below the highest one");
     this.retention.group(group).bytes = 0;
     this.checkpointer.begin(group, this.next, records);
@@ -253,7 +253,7 @@ export class Wal {
   async replay(groups: ReadonlySet<number>, visitor: Visitor): Promise<void> {
     const end = this.next;
     await this.durableBelow(end);
-    this.refuseIfOver();
+    this.checkOpen();
     const { disk = nodeDisk, directory } = this.options;
     const recovery = new Recovery(new Files(disk), directory, (group, record) => {
       if (groups.has(group)) visitor(group, record);
@@ -269,9 +269,9 @@ export class Wal {
    * @returns The paths of the files that are damaged or missing. {@link beginSegment} and a checkpoint of every group replace them.
    */
   scrub(pace: Pace, only?: readonly string[]): Promise<readonly string[]> {
-    const { seed, retention } = this;
+    const { salt, retention } = this;
     const { disk = nodeDisk, directory } = this.options;
-    const log = { files: new Files(disk), directory, seed, retention, durable: () => this.durable };
+    const log = { files: new Files(disk), directory, salt, retention, durable: () => this.durable };
     return scrubLog(log, pace, only);
   }
 
@@ -286,7 +286,7 @@ export class Wal {
     // log's files.
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- The write that is awaited below resets the flag.
     while (this.segments.isAbandoned) {
-      this.refuseIfOver();
+      this.checkOpen();
       await this.durableBelow(this.appendManifest() + 1);
     }
   }
@@ -341,7 +341,7 @@ export class Wal {
     });
   }
 
-  private refuseIfOver(): void {
+  private checkOpen(): void {
     if (this.failure !== undefined) throw this.failure;
     if (this.closing) throw new StorageError({ code: "closed", path: this.options.directory });
   }
@@ -356,29 +356,29 @@ export class Wal {
   private put(group: number, record: Uint8Array, placeholder: Uint8Array, isHint = false): number {
     const bytes = frameBytes(record.length, placeholder.length);
     if (this.filling.records > 0 && this.filling.size + bytes > this.batchBytes) {
-      this.cut.push(this.filling);
-      this.filling = this.spare.pop() ?? new Batch();
+      this.full.push(this.filling);
+      this.filling = this.pool.pop() ?? new Batch();
     }
     const { filling, inventory } = this;
     const sequence = this.next++;
-    if (!isHint) this.lastVital = sequence;
+    if (!isHint) this.lastNonHint = sequence;
     if (filling.size === 0) {
-      filling.begin(this.seed, sequence);
+      filling.begin(this.salt, sequence);
       const due = inventory.take();
-      if (due !== undefined) filling.addInventory(this.seed, due);
+      if (due !== undefined) filling.addInventory(this.salt, due);
     }
-    filling.add(this.seed, group, sequence, record, placeholder);
+    filling.add(this.salt, group, sequence, record, placeholder);
     inventory.add(group, sequence, placeholder, bytes);
     this.pending += bytes;
     return sequence;
   }
 
   private writeNext(): void {
-    let batch = this.cut.shift();
+    let batch = this.full.shift();
     if (batch === undefined) {
       if (this.filling.size === 0) return;
       batch = this.filling;
-      this.filling = this.spare.pop() ?? new Batch();
+      this.filling = this.pool.pop() ?? new Batch();
     }
     this.writing = batch;
     if (this.segments.fits(batch)) this.writeBatch(batch);
@@ -435,7 +435,7 @@ export class Wal {
   /** When the log is idle, writes a frame which confirms that the last batch is durable. */
   private readonly onIdle = (): void => {
     this.cancelIdle = undefined;
-    if (this.failure !== undefined || this.closing || this.marked >= this.lastVital) return;
+    if (this.failure !== undefined || this.closing || this.marked >= this.lastNonHint) return;
     const idleMs = performance.now() - this.writeStarted;
     if (this.writing !== undefined || this.filling.size > 0 || idleMs < this.idleMarkMs * 0.9) {
       this.cancelIdle = this.startTimer(this.idleMarkMs, this.onIdle);
@@ -443,13 +443,13 @@ export class Wal {
   };
 
   private writeMark(): void {
-    this.filling.begin(this.seed, this.next);
+    this.filling.begin(this.salt, this.next);
     this.writeNext();
   }
 
   private recycle(batch: Batch): void {
     batch.clear(2 * this.batchBytes);
-    if (this.spare.length < SPARE_BATCHES) this.spare.push(batch);
+    if (this.pool.length < POOLED_BATCHES) this.pool.push(batch);
   }
 
   private wake(): void {
@@ -470,7 +470,7 @@ export class Wal {
     if (this.failure === undefined) {
       this.failure = diskError("use", this.options.directory, error);
       this.cancelIdle?.();
-      this.cut.length = 0;
+      this.full.length = 0;
       void this.checkpointer.stop();
       this.options.onFailure(this.failure);
     }
@@ -481,8 +481,8 @@ export class Wal {
 /** Creates the first segment of a new log. */
 async function begin(options: WalOptions, files: Files): Promise<Omit<Recovered, "listing">> {
   const { directory, segmentBytes = FIRST_SEGMENT_BYTES } = options;
-  const seed = randomBytes(4).readUInt32LE(0);
-  const settings = { files, directory, seed };
+  const salt = randomBytes(4).readUInt32LE(0);
+  const settings = { files, directory, salt };
   const capacity = Math.min(segmentBytes, FIRST_SEGMENT_BYTES);
   const segment = await prepareSegment(settings, capacity);
   await nameSegment(settings, segment, 1);
@@ -493,7 +493,7 @@ async function begin(options: WalOptions, files: Files): Promise<Omit<Recovered,
   const [offset, markStart, garbageEnd] = [HEADER_BYTES, HEADER_BYTES, HEADER_BYTES];
   const tail = { path, capacity, offset, markStart, endsWithMark: true, garbageEnd };
   const inventory = new Inventory();
-  return { seed, next: 1, retention, inventory, tail, manifest: undefined, lost: 0, damagedCheckpoints: [] };
+  return { salt, next: 1, retention, inventory, tail, manifest: undefined, lost: 0, damagedCheckpoints: [] };
 }
 
 /** Returns the placeholder if it fits into a frame's header, and an empty one otherwise. */

@@ -21,7 +21,7 @@ export interface Member {
 }
 
 /** A PostgreSQL server under Patroni's control. */
-export class Replica {
+export class PatroniServer {
   readonly name: string;
   readonly config: string;
   private readonly process = new DatabaseProcess("postgres");
@@ -82,7 +82,7 @@ export class Replica {
 
 /** Polls `patronictl list` until `holds` is true of the members, and resolves to that list. */
 export function members(
-  { config }: Replica,
+  { config }: PatroniServer,
   what: string,
   holds: (members: readonly Member[]) => boolean,
 ): Promise<readonly Member[]> {

@@ -14,7 +14,7 @@ import { until, DEADLINE_MS } from "../wait.ts";
 export type Kind = "r" | "q";
 
 /** A member in the output of `serf`. */
-export interface Shown {
+export interface ListedMember {
   readonly name: string;
   readonly status: string;
   readonly tags: Readonly<Record<string, string>>;
@@ -176,9 +176,9 @@ export class SerfCluster {
   }
 
   /** The member list of an agent, sorted by name. */
-  async members(name: string): Promise<readonly Shown[]> {
+  async members(name: string): Promise<readonly ListedMember[]> {
     const shown = JSON.parse(await this.serf(name, "members", "-format=json")) as {
-      readonly members: readonly Shown[];
+      readonly members: readonly ListedMember[];
     };
     return shown.members
       .map(({ name: of, status, tags }) => ({ name: of, status, tags }))

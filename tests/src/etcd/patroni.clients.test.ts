@@ -10,20 +10,20 @@ import { test } from "node:test";
 
 import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { bothRun, type Member, members, primaryOf, Replica } from "@quorate/testkit/peers/patroni";
+import { bothRun, type Member, members, primaryOf, PatroniServer } from "@quorate/testkit/peers/patroni";
 import { until } from "@quorate/testkit/wait";
 
 /**
  * Returns the Quorate node that Patroni is using. Patroni picks a node at random, and switches to another after a
  * failure.
  */
-function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
+function nodeOf(cluster: Cluster, { log }: PatroniServer): NodeName {
   const last = [...log.matchAll(/Selected new etcd server http:\/\/(\S+)/g)].at(-1)?.[1];
   return cluster.names.find((name) => cluster.etcd(name) === last) ?? assert.fail(log);
 }
 
 /** Transfers leadership to the node that Patroni uses, so that a fault on that node also forces an election. */
-function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
+function leadingNodeOf(cluster: Cluster, replica: PatroniServer): Promise<NodeName> {
   return until(`the node of ${replica.name} leads`, async () => {
     const leader = await cluster.leader();
     const node = nodeOf(cluster, replica);
@@ -37,7 +37,7 @@ function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
 }
 
 /** Waits until the PostgreSQL primary has stopped using `node` and has renewed its lease through another node. */
-function renewsWithout(cluster: Cluster, primary: Replica, node: NodeName): Promise<boolean> {
+function renewsWithout(cluster: Cluster, primary: PatroniServer, node: NodeName): Promise<boolean> {
   return until(`${primary.name} renews its lease without ${node}`, () => {
     if (nodeOf(cluster, primary) === node) return false;
     const since = primary.log.split("Selected new etcd server").at(-1)!;
@@ -52,7 +52,7 @@ async function electedAt(cluster: Cluster): Promise<number> {
   return kvs?.[0]?.create_revision ?? assert.fail("the leader key is missing");
 }
 
-async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void> {
+async function survivesFaults(cluster: Cluster, primary: PatroniServer): Promise<void> {
   const elected = await electedAt(cluster);
   const killed = await leadingNodeOf(cluster, primary);
   await cluster.process(killed).killed();
@@ -76,7 +76,7 @@ async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void>
 test("the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off", () =>
   withCluster({ proxied: true }, async (cluster) => {
     const store = { etcd3: { hosts: cluster.endpoints().join(",") } };
-    const replicas = [1, 2].map((number) => new Replica(cluster.host, number, store));
+    const replicas = [1, 2].map((number) => new PatroniServer(cluster.host, number, store));
     try {
       const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
       const primary = replicas.find(({ name }) => name === first)!;

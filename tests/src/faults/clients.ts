@@ -12,7 +12,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
-import { Replica } from "@quorate/testkit/peers/patroni";
+import { PatroniServer } from "@quorate/testkit/peers/patroni";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
@@ -106,7 +106,7 @@ async function startProgram([file, ...args]: readonly string[]): Promise<Running
 }
 
 async function startPatroni(members: Members): Promise<RunningClient> {
-  const replica = new Replica(members.host, 1, { etcd3: { hosts: endpointsOf(members).join() } }, {});
+  const replica = new PatroniServer(members.host, 1, { etcd3: { hosts: endpointsOf(members).join() } }, {});
   const check = async (): Promise<number> => {
     const response = await fetch(`http://${members.host}:8001/primary`);
     await response.arrayBuffer();

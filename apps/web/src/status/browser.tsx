@@ -3,7 +3,7 @@
  * a time. It also shows the selected entry and live changes.
  */
 
-import type { Entry } from "@quorate/service/things";
+import type { Entry } from "@quorate/service/view-responses";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 

@@ -3,7 +3,7 @@
  * occupies one of the browser's few connections to the node.
  */
 
-import type { Change, Changes } from "@quorate/service/things";
+import type { Change, Changes } from "@quorate/service/view-responses";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 

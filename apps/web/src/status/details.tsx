@@ -1,6 +1,6 @@
 /** Shows one key or znode: its value as text, JSON or a hex dump, and its metadata. */
 
-import type { Preview } from "@quorate/service/things";
+import type { Preview } from "@quorate/service/view-responses";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 

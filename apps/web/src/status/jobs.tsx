@@ -2,7 +2,7 @@
 
 import { type JobStatus, jobStatus, listKey, queueKey, scheduleText } from "@quorate/client/jobs";
 import { messageOf } from "@quorate/kernel";
-import type { Listing } from "@quorate/service/things";
+import type { Listing } from "@quorate/service/view-responses";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 

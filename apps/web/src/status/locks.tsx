@@ -1,6 +1,6 @@
 /** Shows each service's held locks and leader elections, with their holders and waiters. */
 
-import type { Lock, Participant } from "@quorate/service/things";
+import type { Lock, Participant } from "@quorate/service/view-responses";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 

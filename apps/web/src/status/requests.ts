@@ -1,6 +1,6 @@
 /** Sends requests to the node that served the page: operator actions, and queries for a service's data ("views"). */
 
-import type { Details, Listing, LockListing } from "@quorate/service/things";
+import type { Details, Listing, LockListing } from "@quorate/service/view-responses";
 import { useEffect, useState } from "preact/hooks";
 
 import { type RequestHeaders, useHeaders } from "./credentials.ts";

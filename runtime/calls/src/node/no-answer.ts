@@ -7,8 +7,8 @@ import { isError } from "@quorate/kernel";
 import {
   CLOSED_WITHOUT_ANSWER,
   connectFault,
-  hasLeftHandshake,
-  LEFT_HANDSHAKE,
+  isClosedInHandshake,
+  CLOSED_IN_HANDSHAKE,
   SLOW_LOOKUP,
   tlsFault,
 } from "@quorate/net";
@@ -54,7 +54,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (code === "ENOTFOUND") return because("unknown host", true);
   // The server closed the connection during the TLS handshake. The client's certificate cannot be the cause, because
   // the server checks it only after the handshake.
-  if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
+  if (isClosedInHandshake(error)) return because(CLOSED_IN_HANDSHAKE, false);
   if (code === "ECONNRESET" || isTlsAlert(error))
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
   return because(isError(error) ? connectFault(error) : String(error), UNSENT.has(code));

@@ -11,12 +11,12 @@ const PREFIX = "QUORATE_";
 const OTHER_VARIABLES = "CONFIG ENDPOINTS NODES PARTICIPANTS PASSWORD SEED SEQUENCER TOKEN";
 
 /** What Kubernetes sets in every pod for a Service whose name is `quorate` or begins with `quorate-`. */
-const OF_KUBERNETES = /(^|_)(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)$/;
+const KUBERNETES_VARIABLES = /(^|_)(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)$/;
 /** Kubernetes also sets `NAME_PORT`. Only its value tells it from a misspelled setting of a port. */
 const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 
 /** The variables of the project's own build, tests and benchmarks. New ones should begin with `TEST_` or `BENCH_`. */
-const OF_TESTS =
+const TEST_VARIABLES =
   /^((TEST|BENCH|BANK|FUZZ)_\w+|CLONE|CONFIRMATIONS|DIAGRAMS|EXECUTION_APIS|GOLDEN|LIST_RUNS|PEERS_DIR|SAMPLES|SCREENSHOTS|SECRETS_MB|SEEDS|STATE_MB|TRACES|TRANSCRIPTS)$/;
 
 /** The key under which a process keeps the names that it has warned about. It is global, because each bundle has its own copy of this file. */
@@ -29,8 +29,8 @@ export function warnOfUnknownVariables(logger: { warn(text: string): void } = co
     if (!variable.startsWith(PREFIX) || warned.has(variable)) continue;
     const name = variable.slice(PREFIX.length);
     const known = `${OTHER_VARIABLES} ${SETTING_VARIABLES}`.trim().split(/\s+/);
-    if (known.includes(name) || OF_TESTS.test(name)) continue;
-    if (OF_KUBERNETES.test(name) || SERVICE_URL.test(process.env[variable] ?? "")) continue;
+    if (known.includes(name) || TEST_VARIABLES.test(name)) continue;
+    if (KUBERNETES_VARIABLES.test(name) || SERVICE_URL.test(process.env[variable] ?? "")) continue;
     warned.add(variable);
     // Compare the names without the prefix, which would make any two of them look similar.
     const hint = didYouMean(name, known).replace("mean ", `mean ${PREFIX}`);

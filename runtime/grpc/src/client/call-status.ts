@@ -15,7 +15,7 @@ export interface CallStatus {
 /** The status of a call that was not sent, since its connection had ended. */
 export const UNSENT: CallStatus = { code: Status.unavailable, message: "the connection was closed", isUnknown: false };
 
-export const LATE: CallStatus = { code: Status.deadlineExceeded, message: "no answer in time", isUnknown: true };
+export const TIMED_OUT: CallStatus = { code: Status.deadlineExceeded, message: "no answer in time", isUnknown: true };
 
 /** Status codes that leave the outcome unknown, because a server may send them after it has begun to execute a call. */
 const AMBIGUOUS: ReadonlySet<number> = new Set([

@@ -79,7 +79,7 @@ test("calls end with a response, or with the server's status", async (t) => {
   assert.deepEqual(refused, { code: Status.notFound, message: "no such löad", isUnknown: false });
 });
 
-test("the outcome of a call without an answer is unknown, and that of one that was not sent is not", async (t) => {
+test("an unanswered call has an unknown outcome, whereas an unsent call has certainly failed", async (t) => {
   const { connection } = await serve(t);
   const late = await connection.unary(method("Hang"), ONE, { timeoutMs: 50 });
   assert.deepEqual([late.code, late.isUnknown], [Status.deadlineExceeded, true]);
@@ -102,7 +102,7 @@ test("a stream has messages in both directions and ends without an error", async
   assert.equal((await stream.ended).code, Status.unavailable);
 });
 
-test("a port for something else is recognised", async (t) => {
+test("connecting to a port that does not speak HTTP/2 fails with that reason", async (t) => {
   const other = http.createServer().listen(0, "127.0.0.1");
   t.after(() => other.close());
   await new Promise((resolve) => other.once("listening", resolve));
@@ -111,12 +111,12 @@ test("a port for something else is recognised", async (t) => {
   await assert.rejects(opened, { code: "EPROTONOSUPPORT" });
 });
 
-test("a stream of a retired connection ends when the server is silent", async (t) => {
+test("a stream of a draining connection ends when the server is silent", async (t) => {
   const { endpoint } = await silent(t);
   const connection = await GrpcConnection.open(endpoint, { timeoutMs: 5000 });
   t.mock.timers.enable({ apis: ["setInterval"] });
   const stream = connection.stream(method("Stream"));
-  connection.retire();
+  connection.drain();
   for (let pings = 0; pings < 2; pings++) {
     t.mock.timers.tick(6000);
     await new Promise(setImmediate);
@@ -143,13 +143,13 @@ test("a closed connection leaves no socket while its bytes cannot be sent", asyn
   for (; !socket.destroyed; await pause(5)) socket.write("x");
 });
 
-test("a call of any size outlasts its timeout while its response arrives, and ends when that stops", async (t) => {
+test("with extendsTimeout, a call times out only when its response stops arriving", async (t) => {
   const { server, connection } = await serve(t);
   const calls: ServerCall[] = [];
   server.unary("/demo.Loads/Parts", (call) => void calls.push(call));
   const roundTrip = () => connection.unary(method("Echo"), ONE, { timeoutMs: 5000 });
   t.mock.timers.enable({ apis: ["setInterval"] });
-  const options = { timeoutMs: 60_000, isOfAnySize: true };
+  const options = { timeoutMs: 60_000, extendsTimeout: true };
   const [whole, cut] = [0, 1].map(() => connection.unary(method("Parts"), ONE, options));
   await roundTrip();
   const encoded = load.toBytes(ONE);

@@ -12,7 +12,7 @@ import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 
 import { ConnectionError, Http2Code } from "../http2/protocol.ts";
 import { Status } from "../server/status.ts";
-import { type CallStatus, LATE, statusOf, UNSENT } from "./call-status.ts";
+import { type CallStatus, TIMED_OUT, statusOf, UNSENT } from "./call-status.ts";
 import { framed, MessageReader } from "./framing.ts";
 import { Http2Session } from "./session.ts";
 import type { Dial, TransportSession, TransportStream } from "./transport.ts";
@@ -39,7 +39,7 @@ export interface OpenOptions {
   readonly timeoutMs: number;
   /** Opens the session in place of TCP and HTTP/2. The simulator uses this to put a client on its own network. */
   readonly dial?: Dial | undefined;
-  /** Closes the connection when it aborts, even if the connection is still being opened or has been retired. */
+  /** Closes the connection when it aborts, even if the connection is still being opened or is draining. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface CallOptions {
 export interface UnaryOptions extends CallOptions {
   readonly timeoutMs: number;
   /** If true, the timeout is extended for as long as parts of the response keep arriving. Default false. */
-  readonly isOfAnySize?: boolean;
+  readonly extendsTimeout?: boolean;
 }
 
 /** A call with any number of messages in both directions. */
@@ -75,12 +75,12 @@ export class GrpcConnection {
   /** Number of running calls. */
   private calls = 0;
   /** Number of running calls that keep the Node.js process from exiting, that is, all except background calls. */
-  private awaited = 0;
+  private foregroundCalls = 0;
   /** Number of open streaming calls. While there are any, PINGs check that the connection is alive. */
   private streams = 0;
   private pinging: NodeJS.Timeout | undefined;
   private isSilent = false;
-  private isRetired = false;
+  private isDraining = false;
 
   private constructor(session: TransportSession) {
     this.session = session;
@@ -127,24 +127,24 @@ export class GrpcConnection {
 
   /** Whether the connection accepts new calls. */
   get isOpen(): boolean {
-    return !this.isRetired && !this.session.closed && !this.session.destroyed;
+    return !this.isDraining && !this.session.closed && !this.session.destroyed;
   }
 
   /** Calls a method with one request and one response. The result has no `response` if the call failed. */
   unary<Request, Response>(
     { path, request, response }: GrpcMethod<Request, Response>,
     message: Request,
-    { timeoutMs, isOfAnySize = false, metadata, isBackground = false }: UnaryOptions,
+    { timeoutMs, extendsTimeout = false, metadata, isBackground = false }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {
     const headers = headersOf(path, metadata);
-    if (!isOfAnySize) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
+    if (!extendsTimeout) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
     const stream = this.begin(headers, isBackground);
     if (stream === undefined) return Promise.resolve(UNSENT);
     let body: Buffer | undefined;
     const reader = new MessageReader((bytes) => (body = bytes));
     let [isLate, isArriving] = [false, false];
     stream.on("data", (chunk: Buffer) => {
-      isArriving = isOfAnySize;
+      isArriving = extendsTimeout;
       reader.read(chunk);
     });
     stream.end(framed(request.toBytes(message)));
@@ -155,7 +155,7 @@ export class GrpcConnection {
     }, timeoutMs);
     return statusOf(stream).then((status) => {
       clearInterval(timer);
-      if (isLate) return LATE;
+      if (isLate) return TIMED_OUT;
       if (status.code !== Status.ok) return status;
       const answer = body && decoded(response, body);
       return answer === undefined
@@ -184,8 +184,8 @@ export class GrpcConnection {
   }
 
   /** Takes no more calls, and closes the connection after the last one. */
-  retire(): void {
-    this.isRetired = true;
+  drain(): void {
+    this.isDraining = true;
     if (this.calls === 0) this.close();
   }
 
@@ -200,10 +200,10 @@ export class GrpcConnection {
     if (!this.isOpen) return undefined;
     const stream = this.session.request(headers);
     this.calls++;
-    if (!isBackground && this.awaited++ === 0) this.session.ref();
+    if (!isBackground && this.foregroundCalls++ === 0) this.session.ref();
     stream.on("close", () => {
-      if (!isBackground && --this.awaited === 0) this.session.unref();
-      if (--this.calls === 0 && this.isRetired) this.close();
+      if (!isBackground && --this.foregroundCalls === 0) this.session.unref();
+      if (--this.calls === 0 && this.isDraining) this.close();
     });
     return stream;
   }

@@ -41,7 +41,7 @@ const NO_TABLE = Buffer.of(0x20);
 /** The number of encoded header fields that a session keeps. */
 const KEPT_FIELDS = 100;
 /** The shortest valid payload of each type of frame that has numbers in it. */
-const LEAST_BYTES: Readonly<Record<number, number>> = {
+const MIN_PAYLOAD_BYTES: Readonly<Record<number, number>> = {
   [frameType.rstStream]: 4,
   [frameType.ping]: 8,
   [frameType.goaway]: 8,
@@ -76,7 +76,7 @@ export class Http2Session implements TransportSession, FrameSink {
   private window = defaultWindow;
   /** The server's settings. */
   private streamWindow = defaultWindow;
-  private mostStreams = Infinity;
+  private maxStreams = Infinity;
 
   /** If the server breaks the protocol, the session destroys `socket` with a {@link ConnectionError}. */
   constructor(socket: Socket, scheme: string, authority: string, onAccepted: () => void) {
@@ -155,7 +155,7 @@ export class Http2Session implements TransportSession, FrameSink {
   onFrame(type: number, flags: number, id: number, chunk: Buffer, start: number, end: number): void {
     if (this.onAccepted !== undefined && type !== frameType.settings) throw protocolError("no SETTINGS");
     if ((type === frameType.continuation ? id : 0) !== this.fragments.id) throw protocolError("a broken header block");
-    if (end - start < (LEAST_BYTES[type] ?? 0)) throw protocolError("a frame is too short");
+    if (end - start < (MIN_PAYLOAD_BYTES[type] ?? 0)) throw protocolError("a frame is too short");
     const payload = chunk.subarray(start, end);
     const stream = this.open.get(id);
     switch (type) {
@@ -185,7 +185,7 @@ export class Http2Session implements TransportSession, FrameSink {
       case frameType.ping:
         return (flags & flag.ack) === 0 ? this.send(type, flag.ack, 0, payload) : this.pings.shift()?.(null);
       case frameType.goaway:
-        return this.leave(uint31(payload));
+        return this.drain(uint31(payload));
       case frameType.windowUpdate:
         if (id === 0) this.window += uint31(payload);
         else stream?.widen(uint31(payload));
@@ -212,7 +212,7 @@ export class Http2Session implements TransportSession, FrameSink {
   private onSettings(payload: Buffer): void {
     for (let at = 0; at + 6 <= payload.length; at += 6) {
       const [name, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
-      if (name === setting.maxConcurrentStreams) this.mostStreams = value;
+      if (name === setting.maxConcurrentStreams) this.maxStreams = value;
       if (name !== setting.initialWindowSize) continue;
       for (const stream of this.open.values()) stream.widen(value - this.streamWindow);
       this.streamWindow = value;
@@ -223,7 +223,7 @@ export class Http2Session implements TransportSession, FrameSink {
   }
 
   /** Takes no more calls. The server will not process the streams after `lastId`, so those may safely be sent elsewhere. */
-  private leave(lastId: number): void {
+  private drain(lastId: number): void {
     this.closed = true;
     const refused = [...this.open.values()].filter(({ id }) => id > lastId);
     for (const stream of [...refused, ...this.waiting]) this.finish(stream, Http2Code.refusedStream);
@@ -255,7 +255,7 @@ export class Http2Session implements TransportSession, FrameSink {
   private flush(): void {
     if (this.destroyed || (this.closed && this.open.size === 0)) return this.destroy();
     for (const stream of this.waiting) {
-      if (this.open.size >= this.mostStreams) break;
+      if (this.open.size >= this.maxStreams) break;
       this.begin(stream);
     }
     // A stream that has more to send is added to the set again, so this loop comes back to it after the others.
@@ -288,7 +288,7 @@ export class Http2Session implements TransportSession, FrameSink {
     this.open.set(stream.id, stream);
     this.send(frameType.headers, flag.endHeaders, stream.id, Buffer.concat(block));
     stream.widen(this.streamWindow);
-    if (this.nextId > LAST_STREAM_ID) this.leave(stream.id);
+    if (this.nextId > LAST_STREAM_ID) this.drain(stream.id);
   }
 }
 

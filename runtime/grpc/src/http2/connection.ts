@@ -74,7 +74,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   /** The highest stream id that the client had opened before the current chunk of input arrived. */
   private earlierId = 0;
   /** Whether the client's first SETTINGS frame has arrived. No other frame may precede it. */
-  private settled = false;
+  private hasSettings = false;
   /** A header block that continues in CONTINUATION frames. */
   private readonly fragments: HeaderFragments;
   private readonly window: ReceiveWindow;
@@ -98,7 +98,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     this.socket = socket;
     this.limits = host.limits;
     this.peer = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
-    this.outbound = new Outbound(socket, host, () => this.onRoom());
+    this.outbound = new Outbound(socket, host, () => this.onWritable());
     this.reader = new FrameReader(this, host.limits.maxFrameBytes);
     this.hpack = new HpackDecoder(headerTableBytes, host.limits.headerListBytes);
     this.streams = new OpenStreams(host.limits.maxConcurrentStreams, host.streamHeap);
@@ -154,7 +154,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   /** Closes the connection immediately. */
-  cut(reason: string): void {
+  abort(reason: string): void {
     if (this.reading) this.fail(Http2Code.noError, reason);
     else this.socket.destroy();
   }
@@ -178,7 +178,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (!stream.remoteClosed) {
       if (this.recentResets.push(stream.id) > rememberedResets) this.recentResets.shift();
     }
-    if (this.shutdownState === "final" && this.streams.size === 0 && this.reading) this.leave();
+    if (this.shutdownState === "final" && this.streams.size === 0 && this.reading) this.closeDrained();
   }
 
   onFrame(type: number, flags: number, id: number, chunk: Buffer, start: number, end: number): void {
@@ -186,7 +186,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
       if (type !== frameType.continuation || id !== this.fragments.id) {
         throw protocolError("a header block was interrupted");
       }
-    } else if (!this.settled && (type !== frameType.settings || (flags & flag.ack) !== 0)) {
+    } else if (!this.hasSettings && (type !== frameType.settings || (flags & flag.ack) !== 0)) {
       throw protocolError("the first frame is not SETTINGS");
     }
     switch (type) {
@@ -379,7 +379,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
       return;
     }
     if (size % 6 !== 0) throw sizeError("SETTINGS");
-    this.settled = true;
+    this.hasSettings = true;
     this.floodLimits.spendControl();
     const widenBy = applySettings(this.outbound, chunk, start, end);
     this.outbound.frame(frameType.settings, flag.ack, 0, nothing);
@@ -398,7 +398,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (end - start !== 8) throw sizeError("PING");
     const payload = chunk.subarray(start, end);
     if ((flags & flag.ack) !== 0) {
-      if (this.shutdownState === "announced" && payload.equals(shutdownPing)) this.announceLast();
+      if (this.shutdownState === "announced" && payload.equals(shutdownPing)) this.sendFinalGoaway();
       return;
     }
     const answering = this.outbound.sentContent;
@@ -451,13 +451,13 @@ export class Http2Connection implements FrameSink, StreamOwner {
    * Sends the second and final GOAWAY of a graceful shutdown, once the client has received the first. From now on,
    * streams with ids above `lastId` are ignored.
    */
-  private announceLast(): void {
+  private sendFinalGoaway(): void {
     this.shutdownState = "final";
     this.goaway(this.lastId, Http2Code.noError, "");
-    if (this.streams.size === 0) this.leave();
+    if (this.streams.size === 0) this.closeDrained();
   }
 
-  private leave(): void {
+  private closeDrained(): void {
     this.reading = false;
     this.finish(shutdownLingerMs);
   }
@@ -471,7 +471,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     this.lingering.unref();
   }
 
-  private onRoom(): void {
+  private onWritable(): void {
     if (!this.paused || this.outbound.transportBytes * 2 > this.limits.transportBytes) return;
     this.paused = false;
     this.socket.resume();

@@ -11,13 +11,13 @@ import type { Http2Stream } from "./stream.ts";
 
 export class OpenStreams {
   private readonly byId = new PendingMap<number, Http2Stream>();
-  private readonly most: number;
+  private readonly maxStreams: number;
   private readonly budget: SharedBudget;
   private heldBytes = 0;
 
-  /** @param most - Maximum number of streams. */
-  constructor(most: number, budget: SharedBudget) {
-    this.most = most;
+  /** @param maxStreams - Maximum number of streams. */
+  constructor(maxStreams: number, budget: SharedBudget) {
+    this.maxStreams = maxStreams;
     this.budget = budget;
   }
 
@@ -26,7 +26,7 @@ export class OpenStreams {
   }
 
   get isFull(): boolean {
-    return this.size >= this.most || !this.budget.allows(0, this.heldBytes);
+    return this.size >= this.maxStreams || !this.budget.allows(0, this.heldBytes);
   }
 
   get(id: number): Http2Stream | undefined {

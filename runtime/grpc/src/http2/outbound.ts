@@ -45,7 +45,7 @@ export interface SendingStream {
 
 /** The part of the server that the sender uses. */
 export interface OutboundHost {
-  readonly turn: FlushQueue;
+  readonly flushQueue: FlushQueue;
   readonly limits: Pick<Http2Limits, "transportBytes" | "queuedBytes">;
   readonly queuedResponses: SharedBudget;
 }
@@ -61,7 +61,7 @@ const largeBytes = 128 << 10;
 /** Writes frames to an output buffer, and flushes the buffer once per event-loop iteration. */
 export class Outbound implements Flushable {
   private readonly socket: Socket;
-  private readonly turn: FlushQueue;
+  private readonly flushQueue: FlushQueue;
   private readonly transportLimit: number;
   private readonly queuedLimit: number;
   /** The memory budget that the send queues of all connections share. */
@@ -86,8 +86,8 @@ export class Outbound implements Flushable {
    * The streams that are waiting to send, in arrival order. Each has queued bytes and room in its own flow-control
    * window. Entries before `head` have already been served.
    */
-  private line: SendingStream[] = [];
-  /** Index of the first waiting stream in `line`. */
+  private waiting: SendingStream[] = [];
+  /** Index of the first waiting stream in `waiting`. */
   private head = 0;
   private pumping = false;
   /**
@@ -106,14 +106,14 @@ export class Outbound implements Flushable {
   private isReleasing = false;
   private readonly written: (error?: Error | null) => void;
   /** Called when the socket has completed a write. */
-  private readonly onRoom: () => void;
+  private readonly onWritable: () => void;
   /** Bytes written since the connection was opened. */
   totalBytes = 0;
 
-  constructor(socket: Socket, host: OutboundHost, onRoom: () => void) {
-    this.onRoom = onRoom;
+  constructor(socket: Socket, host: OutboundHost, onWritable: () => void) {
+    this.onWritable = onWritable;
     this.socket = socket;
-    this.turn = host.turn;
+    this.flushQueue = host.flushQueue;
     this.transportLimit = host.limits.transportBytes;
     this.queuedLimit = host.limits.queuedBytes;
     this.memory = host.queuedResponses;
@@ -154,14 +154,14 @@ export class Outbound implements Flushable {
     tail: Uint8Array,
   ): boolean {
     const payload = end - start + 5;
-    if (!this.mayLay(stream, payload) || this.emptyTable === "due") return false;
+    if (!this.canWrite(stream, payload) || this.emptyTable === "due") return false;
     let at = this.reserve(head.length + frameHeaderBytes + payload + tail.length);
     const out = this.buffer!;
     const id = stream.id;
-    at = layFrame(out, at, head, id);
-    at = layHeader(out, at, payload, frameType.data, 0, id);
-    at = layMessage(out, at, message, start, end);
-    layFrame(out, at, tail, id);
+    at = writeFrame(out, at, head, id);
+    at = writeHeader(out, at, payload, frameType.data, 0, id);
+    at = writeMessage(out, at, message, start, end);
+    writeFrame(out, at, tail, id);
     this.window -= payload;
     stream.sendWindow -= payload;
     this.sentContent = true;
@@ -177,7 +177,7 @@ export class Outbound implements Flushable {
       return;
     }
     const at = this.reserve(frame.length);
-    layFrame(this.buffer!, at, frame, stream.id);
+    writeFrame(this.buffer!, at, frame, stream.id);
   }
 
   /** Sends a header block, in as many frames as the peer's MAX_FRAME_SIZE requires. */
@@ -207,10 +207,10 @@ export class Outbound implements Flushable {
    */
   message(stream: SendingStream, message: Uint8Array, start: number, end: number): void {
     const payload = end - start + 5;
-    if (this.mayLay(stream, payload)) {
+    if (this.canWrite(stream, payload)) {
       let at = this.reserve(frameHeaderBytes + payload);
-      at = layHeader(this.buffer!, at, payload, frameType.data, 0, stream.id);
-      layMessage(this.buffer!, at, message, start, end);
+      at = writeHeader(this.buffer!, at, payload, frameType.data, 0, stream.id);
+      writeMessage(this.buffer!, at, message, start, end);
       this.window -= payload;
       stream.sendWindow -= payload;
       this.sentContent = true;
@@ -224,7 +224,7 @@ export class Outbound implements Flushable {
       return;
     }
     const copy = Buffer.allocUnsafe(payload);
-    layMessage(copy, 0, message, start, end);
+    writeMessage(copy, 0, message, start, end);
     this.enqueue(stream, copy);
   }
 
@@ -240,11 +240,11 @@ export class Outbound implements Flushable {
   part(stream: SendingStream, bytes: Uint8Array): void {
     let start = 0;
     // Streams that are already waiting go first.
-    while (stream.queuedBytes === 0 && this.head === this.line.length) {
+    while (stream.queuedBytes === 0 && this.head === this.waiting.length) {
       const size = Math.min(bytes.length - start, stream.sendWindow, this.window, this.maxFrame);
       if (size <= 0 || this.transportBytes >= this.transportLimit) break;
       const at = this.reserve(frameHeaderBytes + size);
-      const body = layHeader(this.buffer!, at, size, frameType.data, 0, stream.id);
+      const body = writeHeader(this.buffer!, at, size, frameType.data, 0, stream.id);
       this.buffer!.set(bytes.subarray(start, start + size), body);
       this.window -= size;
       stream.sendWindow -= size;
@@ -267,7 +267,7 @@ export class Outbound implements Flushable {
       this.headersFrame(stream, trailers);
     } else {
       const at = this.reserve(trailers.length);
-      layFrame(this.buffer!, at, trailers, stream.id);
+      writeFrame(this.buffer!, at, trailers, stream.id);
     }
     stream.onSent();
   }
@@ -285,14 +285,14 @@ export class Outbound implements Flushable {
   /** Sends a frame with a small payload. */
   frame(type: number, flags: number, id: number, payload: Uint8Array): void {
     const at = this.reserve(frameHeaderBytes + payload.length);
-    const body = layHeader(this.buffer!, at, payload.length, type, flags, id);
+    const body = writeHeader(this.buffer!, at, payload.length, type, flags, id);
     this.buffer!.set(payload, body);
   }
 
   /** Sends a frame with one number as payload: WINDOW_UPDATE or RST_STREAM. */
   number(type: number, id: number, value: number): void {
     const at = this.reserve(frameHeaderBytes + 4);
-    const body = layHeader(this.buffer!, at, 4, type, 0, id);
+    const body = writeHeader(this.buffer!, at, 4, type, 0, id);
     this.buffer!.writeUInt32BE(value, body);
   }
 
@@ -317,7 +317,7 @@ export class Outbound implements Flushable {
   widened(stream: SendingStream): void {
     if (stream.queuedBytes === 0 || stream.sendWindow <= 0 || stream.inLine) return;
     stream.inLine = true;
-    this.line.push(stream);
+    this.waiting.push(stream);
     this.pump();
   }
 
@@ -330,7 +330,7 @@ export class Outbound implements Flushable {
     this.buffer = undefined;
     this.length = 0;
     if (this.socket.destroyed || this.socket.writableEnded) {
-      this.turn.give(buffer);
+      this.flushQueue.give(buffer);
       return;
     }
     this.totalBytes += length;
@@ -352,9 +352,9 @@ export class Outbound implements Flushable {
     this.writingBytes = 0;
     // Do not return the buffer to the pool after an error, because the operating system may still be using it.
     if (error) return;
-    this.turn.give(buffer);
+    this.flushQueue.give(buffer);
     this.pump();
-    this.onRoom();
+    this.onWritable();
     if (this.buffer === undefined) {
       if (this.finished) this.socket.end();
     } else if (!this.scheduled) {
@@ -368,12 +368,12 @@ export class Outbound implements Flushable {
     const needed = at + bytes;
     const buffer = this.buffer;
     if (buffer === undefined) {
-      this.buffer = this.turn.take(needed);
+      this.buffer = this.flushQueue.take(needed);
       if (!this.scheduled && this.writing === undefined) this.schedule();
     } else if (needed > buffer.length) {
-      const larger = this.turn.take(Math.max(needed, buffer.length * 2));
+      const larger = this.flushQueue.take(Math.max(needed, buffer.length * 2));
       buffer.copy(larger, 0, 0, at);
-      this.turn.give(buffer);
+      this.flushQueue.give(buffer);
       this.buffer = larger;
     }
     this.length = needed;
@@ -382,10 +382,10 @@ export class Outbound implements Flushable {
 
   private schedule(): void {
     this.scheduled = true;
-    this.turn.add(this);
+    this.flushQueue.add(this);
   }
 
-  private mayLay(stream: SendingStream, payload: number): boolean {
+  private canWrite(stream: SendingStream, payload: number): boolean {
     return (
       payload <= stream.sendWindow &&
       payload <= this.window &&
@@ -416,18 +416,22 @@ export class Outbound implements Flushable {
 
   /** Sends one frame of each waiting stream in turn, while the connection's window allows it. */
   private pump(): void {
-    if (this.pumping || this.head === this.line.length) return;
+    if (this.pumping || this.head === this.waiting.length) return;
     this.pumping = true;
-    while (this.head < this.line.length && this.window > 0 && this.length + this.writingBytes < this.transportLimit) {
-      this.sendQueued(this.line[this.head++]!);
+    while (
+      this.head < this.waiting.length &&
+      this.window > 0 &&
+      this.length + this.writingBytes < this.transportLimit
+    ) {
+      this.sendQueued(this.waiting[this.head++]!);
       if (this.head >= 1024) {
-        this.line = this.line.slice(this.head);
+        this.waiting = this.waiting.slice(this.head);
         this.head = 0;
       }
     }
     this.pumping = false;
-    if (this.head === this.line.length) {
-      this.line.length = 0;
+    if (this.head === this.waiting.length) {
+      this.waiting.length = 0;
       this.head = 0;
     }
   }
@@ -445,7 +449,7 @@ export class Outbound implements Flushable {
       return;
     }
     let at = this.reserve(frameHeaderBytes + size);
-    at = layHeader(this.buffer!, at, size, frameType.data, 0, stream.id);
+    at = writeHeader(this.buffer!, at, size, frameType.data, 0, stream.id);
     first!.copy(this.buffer!, at, 0, size);
     if (size === first!.length) queue.shift();
     else queue[0] = first!.subarray(size);
@@ -457,7 +461,7 @@ export class Outbound implements Flushable {
     this.release();
     this.sentContent = true;
     if (stream.queuedBytes > 0) {
-      this.line.push(stream);
+      this.waiting.push(stream);
       return;
     }
     stream.inLine = false;
@@ -467,7 +471,7 @@ export class Outbound implements Flushable {
 }
 
 /** Writes a frame header and returns the position of its payload. */
-function layHeader(out: Uint8Array, at: number, length: number, type: number, flags: number, id: number): number {
+function writeHeader(out: Uint8Array, at: number, length: number, type: number, flags: number, id: number): number {
   out[at] = length >>> 16;
   out[at + 1] = length >>> 8;
   out[at + 2] = length;
@@ -481,7 +485,7 @@ function layHeader(out: Uint8Array, at: number, length: number, type: number, fl
 }
 
 /** Writes a complete frame with the stream id filled in, and returns the position after it. */
-function layFrame(out: Uint8Array, at: number, frame: Uint8Array, id: number): number {
+function writeFrame(out: Uint8Array, at: number, frame: Uint8Array, id: number): number {
   const length = frame.length;
   out.set(frame, at);
   out[at + 5] = id >>> 24;
@@ -492,7 +496,7 @@ function layFrame(out: Uint8Array, at: number, frame: Uint8Array, id: number): n
 }
 
 /** Writes an uncompressed gRPC message with its prefix of five bytes, and returns the position after it. */
-function layMessage(out: Uint8Array, at: number, message: Uint8Array, start: number, end: number): number {
+function writeMessage(out: Uint8Array, at: number, message: Uint8Array, start: number, end: number): number {
   const length = end - start;
   out[at] = 0;
   out[at + 1] = length >>> 24;

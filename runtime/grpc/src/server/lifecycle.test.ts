@@ -197,7 +197,7 @@ test("an incomplete message counts against the server's memory until it is dropp
   await server.close(0);
 });
 
-test("the message of a unary call counts against the server's memory until the client ends its half", async () => {
+test("the message of a unary call counts against the server's memory until the client sends END_STREAM", async () => {
   const [server, port] = await serve({ maxPartialBytes: 400_000 });
   const client = await RawClient.open(port);
   for (const id of [1, 3]) {

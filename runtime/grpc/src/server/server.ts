@@ -98,7 +98,7 @@ const GOAWAY_MS = 1_000;
  */
 export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   readonly limits: Http2Limits;
-  readonly turn: FlushQueue;
+  readonly flushQueue: FlushQueue;
   readonly deadlines: Deadlines = new Deadlines();
   readonly maxMessageBytes: number;
   readonly partialMessages: SharedBudget;
@@ -125,7 +125,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
     this.partialMessages = new SharedBudget(options.maxPartialBytes ?? budgetBytes(256 << 20));
     this.queuedResponses = new SharedBudget(options.maxQueuedBytes ?? budgetBytes(512 << 20));
     this.observer = options.observer;
-    this.turn = new FlushQueue(options.turn ?? new Turn());
+    this.flushQueue = new FlushQueue(options.turn ?? new Turn());
   }
 
   /**
@@ -195,7 +195,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
       const connection = new Http2Connection(this, socket);
       incoming.onDrain = () => connection.shutdown();
       this.connections.add(connection);
-      this.watchOver();
+      this.startKeepAlive();
       socket.resume();
       connection.onChunk(chunk, offset);
     };
@@ -287,15 +287,15 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   private async shutDown(graceMs: number): Promise<void> {
-    const cut = setTimeout(() => {
-      for (const connection of this.connections) connection.cut("server is stopping");
+    const abort = setTimeout(() => {
+      for (const connection of this.connections) connection.abort("server is stopping");
     }, graceMs);
     await Promise.all(this.ports.map((port) => port.close(graceMs + GOAWAY_MS)));
-    clearTimeout(cut);
+    clearTimeout(abort);
     this.deadlines.stop();
   }
 
-  private watchOver(): void {
+  private startKeepAlive(): void {
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     if (keepaliveMs === 0 || this.keepAliveTimer !== undefined) return;
     const tick = Math.min(keepAliveTickMs, keepaliveMs / 2, keepaliveTimeoutMs / 2);

@@ -389,7 +389,7 @@ export class Node {
     try {
       const reason = rejectionOf(path);
       if (reason !== undefined) throw new HostError({ code: "directoryRejected", dataDir: path, reason });
-      for (const file of directory.mended) this.logger.warn(`${file} was damaged, and has been written again`);
+      for (const file of directory.repaired) this.logger.warn(`${file} was damaged, and has been written again`);
       if (options.logDir !== undefined) placeLog(directory, options.logDir);
       await this.recoverLog(directory);
       const origin = this.isQuarantined ? undefined : await this.founding?.prepare();

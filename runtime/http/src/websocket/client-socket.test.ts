@@ -44,7 +44,7 @@ function connect(buffers: Buffers) {
   return { client, connection, socket, read, closed };
 }
 
-test("one long message does not make a client a slow one, but a backlog behind it does", () => {
+test("one large message does not disconnect a client as too slow, but a backlog behind it does", () => {
   const { client, closed } = connect({
     partial: new SharedBudget(MB),
     unsent: new SharedBudget(1000 * MB),

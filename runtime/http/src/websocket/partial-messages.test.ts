@@ -17,7 +17,7 @@ function setUp(t: TestContext, bytes: number = 1 << 20) {
   return { connection, budget, receive, isEnded: () => terminate.mock.callCount() > 0 };
 }
 
-test("a long message has a minute, unless its connection is not read", (t) => {
+test("a large message must arrive within a minute, unless the server has paused reading", (t) => {
   const { connection, budget, receive, isEnded } = setUp(t);
   receive(100_000);
   t.mock.timers.tick(59_000);

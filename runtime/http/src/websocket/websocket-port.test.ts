@@ -38,7 +38,7 @@ test("programs and listed pages connect, other pages get a status or a close cod
 });
 
 test("pages of the same host and extensions connect only where they are allowed", async () => {
-  const cases = { ofOwnHost: "http://localhost:5173", extensions: "moz-extension://wallet" };
+  const cases = { allowsOwnHost: "http://localhost:5173", extensions: "moz-extension://wallet" };
   for (const [option, origin] of Object.entries(cases)) {
     const allowed = { pages: { ...pages, [option]: true } };
     assert.match(await greeting(origin), /403/);

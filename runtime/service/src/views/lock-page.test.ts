@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { lockPage, PAGE, withAncestors } from "./lock-page.ts";
-import type { Lock } from "./things.ts";
+import type { Lock } from "./responses.ts";
 
 const held = (name: string): Lock => ({ name, mode: "shared", holders: [], waiters: [], more: 0 });
 
@@ -28,7 +28,7 @@ test("a search ends its page after 10,000 locks, and the next page continues it"
   assert.deepEqual(pageOf("-12345", 10_000).names, ["lock-12345"]);
 });
 
-test("neither a page nor its work shows whether a hidden lock matches the filter", () => {
+test("neither a page nor the work to build it reveals whether a hidden lock matches the filter", () => {
   const [matching, other] = ["lock", "other"].map((filter) => {
     let checks = 0;
     return [pageOf(filter, 0, () => ++checks < 0), checks];

@@ -3,7 +3,7 @@
  * reveal a lock that the client may not read.
  */
 
-import type { Lock, LockListing } from "./things.ts";
+import type { Lock, LockListing } from "./responses.ts";
 
 /** Maximum number of entries on one page of a list. It also limits the changes in one update of a watch. */
 export const PAGE = 50;

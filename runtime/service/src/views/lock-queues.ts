@@ -7,7 +7,7 @@
  */
 
 import { LISTED_PARTICIPANTS } from "./lock-page.ts";
-import type { Lock, Participant } from "./things.ts";
+import type { Lock, Participant } from "./responses.ts";
 
 interface Queue {
   /** Maps each holder or waiter of the lock to its sequence number. Smaller numbers are older. */

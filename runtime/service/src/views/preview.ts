@@ -1,6 +1,6 @@
 /** Creates a short preview of a value, for the lists on the status page. */
 
-import type { Preview } from "./things.ts";
+import type { Preview } from "./responses.ts";
 
 /** Values larger than this get no preview, and are not even read. */
 const READ_BYTES = 4096;

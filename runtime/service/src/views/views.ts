@@ -10,7 +10,7 @@ import * as v from "valibot";
 
 import { done, operation, type OperationOutcome, type Refused, refused } from "../operation.ts";
 import type { LockQuery } from "./lock-page.ts";
-import type { Changes, Details, Listing, LockListing } from "./things.ts";
+import type { Changes, Details, Listing, LockListing } from "./responses.ts";
 
 export type ViewClient = Pick<IncomingMessage, "socket" | "headers">;
 

@@ -337,7 +337,7 @@ test("delayed copies of an open and a write do not overwrite the value of the lo
   t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     if (!["open", "set"].includes(name) || delayed.has(name)) return ask(name, ...rest);
     delayed.set(name, () => ask(name, ...rest));
-    throw new NodeFailure("unknown", "no answer", { stays: true });
+    throw new NodeFailure("unknown", "no answer", { keepsNode: true });
   });
   const file = await first.open("/x", { create: "may" });
   await file.setSequencer(lock.sequencer);
@@ -360,7 +360,7 @@ test("an open succeeds even if the retry of another open overtakes it", async (t
   t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
     const number = name === "open" ? ++opens : 0;
     if (number === 1) await cell.open("/other", { create: "must" });
-    if (number === 2) throw new NodeFailure("unknown", "no answer", { stays: true });
+    if (number === 2) throw new NodeFailure("unknown", "no answer", { keepsNode: true });
     return ask(name, ...rest);
   });
   assert.ok((await cell.open("/x", { create: "must" })).isCreated);

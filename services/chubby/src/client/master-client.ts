@@ -39,7 +39,7 @@ export class MasterClient {
   private readonly connections: Connections<{ readonly connection: CallSocket }>;
 
   constructor({ endpoints, ...options }: MasterOptions) {
-    const failover = new Failover(endpoints, { mostPauseMs: RETRY_MS });
+    const failover = new Failover(endpoints, { maxPauseMs: RETRY_MS });
     this.connections = new Connections(failover, async (endpoint) => {
       return { connection: new CallSocket(endpoint, options) };
     });
@@ -89,7 +89,7 @@ export class MasterClient {
     if (status < 500) throw refusal(name, code as ChubbyReason, error);
     // Treat a server error as a failed attempt. `unavailable` only means that the master is overloaded, so in that case
     // retry at the same node.
-    throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, { stays: code === "unavailable" });
+    throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, { keepsNode: code === "unavailable" });
   }
 }
 

@@ -208,7 +208,7 @@ test("a lock that was broken before a failover is never held again, however long
   await breakLock("/broken");
   let failures = 0;
   failOver(t, cell, (name) => {
-    if (name === "check" && ++failures <= 12) throw new NodeFailure("unknown", "no answer", { stays: true });
+    if (name === "check" && ++failures <= 12) throw new NodeFailure("unknown", "no answer", { keepsNode: true });
   });
   reconnect();
   await until("safe", () => events.includes("safe"));
@@ -315,7 +315,7 @@ test("a lock leaves no handle behind if the answer to its open is lost for longe
   const ask = master.send.bind(master);
   t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
     const answer = await ask(name, ...rest);
-    if (name === "open" && warnings.length === 0) throw new NodeFailure("unknown", "no answer", { stays: true });
+    if (name === "open" && warnings.length === 0) throw new NodeFailure("unknown", "no answer", { keepsNode: true });
     return answer;
   });
   await (await cell.lock("/x", { isEphemeral: true })).release({ timeoutMs: Infinity });
@@ -402,7 +402,7 @@ test("an open that is cancelled while its answer is lost leaves no handle behind
     const answer = await ask(name, ...rest);
     if (name !== "open") return answer;
     controller.abort();
-    throw new NodeFailure("unknown", "no answer", { stays: true });
+    throw new NodeFailure("unknown", "no answer", { keepsNode: true });
   });
   await assert.rejects(cell.open("/x", { create: "may", isEphemeral: true, signal: controller.signal }));
   await until("the file is gone", async () => (await other.read("/x")) === undefined);

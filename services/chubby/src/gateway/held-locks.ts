@@ -2,7 +2,7 @@
 
 import { type Cell, isAllowed } from "@quorate/locks";
 import { LISTED_PARTICIPANTS, lockPage, type LockQuery, previewOf, withAncestors } from "@quorate/service";
-import type { LockListing, Participant } from "@quorate/service/things";
+import type { LockListing, Participant } from "@quorate/service/view-responses";
 
 /**
  * Lists the held locks, but only on files that the caller (`principals`) may list and read. By Chubby's convention, an

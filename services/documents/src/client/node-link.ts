@@ -57,7 +57,7 @@ export class NodeLink {
   constructor(links: NodeLinkOptions, given?: SocketClass) {
     this.links = links;
     this.given = given;
-    this.failover = new Failover(links.endpoints, { isRandom: true, mostPauseMs: MAX_RETRY_MS });
+    this.failover = new Failover(links.endpoints, { isRandom: true, maxPauseMs: MAX_RETRY_MS });
   }
 
   get isOpen(): boolean {
@@ -98,7 +98,7 @@ export class NodeLink {
       await this.failover.run(attempt, { effect: "idempotent", signal }).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
-      this.failover.leave();
+      this.failover.moveToNext();
     }
   }
 

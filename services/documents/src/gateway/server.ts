@@ -71,7 +71,7 @@ export class DocumentServer {
   constructor(options: DocumentServerOptions) {
     const { log, peers, registry, atEnd, documents, onError, settings, clock } = options;
     const origins = settings.documentsOrigins;
-    const pages = { origins, ofOwnHost: true, remedy: "see --documents-origins" };
+    const pages = { origins, allowsOwnHost: true, remedy: "see --documents-origins" };
     this.sockets = new WebSocketPort({
       pages,
       forbiddenCode: CLOSE.forbidden,

@@ -18,7 +18,7 @@ import {
   formatAddress,
   type Incoming,
   isLoopback,
-  originOf,
+  networkOf,
   parseAddress,
   type PeerWarnings,
   Port,
@@ -180,7 +180,7 @@ export class PeerPort {
   private greet(socket: TLSSocket, { address, key }: ListedPeer, onWelcome: () => void): void {
     const { chain, signer, onLink } = this.options;
     const expected = key ?? "";
-    const origin = originOf(socket.remoteAddress);
+    const origin = networkOf(socket.remoteAddress);
     const connection: Connection = new Connection(socket, origin, {
       messageBytes: HANDSHAKE_BYTES,
       budget: this.budgets.dialled,
@@ -215,7 +215,7 @@ export class PeerPort {
 
   private onConnection(incoming: Incoming): void {
     const { socket } = incoming;
-    const [remote, origin] = [remoteOf(socket), originOf(socket.remoteAddress)];
+    const [remote, origin] = [remoteOf(socket), networkOf(socket.remoteAddress)];
     const budget = this.budgets.accepted;
     const begin = (): boolean => {
       budget.charge(ACCEPT_MS);
@@ -232,7 +232,7 @@ export class PeerPort {
 
   private onSecure(socket: TLSSocket): void {
     socket.on("error", () => socket.destroy());
-    const origin = originOf(socket.remoteAddress);
+    const origin = networkOf(socket.remoteAddress);
     let hasHello = false;
     const connection: Connection = new Connection(socket, origin, {
       messageBytes: HANDSHAKE_BYTES,
@@ -263,7 +263,7 @@ export class PeerPort {
     if (socket.destroyed) return;
     this.accepted.get(remote)?.handshakeDone();
     connection.send(encode(ANSWER, { type: "welcome", signature }));
-    onLink({ ...credentials, connection, address, origin: originOf(socket.remoteAddress) });
+    onLink({ ...credentials, connection, address, origin: networkOf(socket.remoteAddress) });
   }
 
   private refuse(connection: Connection, refusal: Refusal): void {

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 
 import { isRefused, PAGE, type Refused } from "@quorate/service";
-import type { Listing } from "@quorate/service/things";
+import type { Listing } from "@quorate/service/view-responses";
 
 import { EPHEMERAL, SEQUENTIAL } from "../client/requests.ts";
 import { Permission } from "../state/acl.ts";

@@ -17,7 +17,7 @@ import {
   type Watch,
   withAncestors,
 } from "@quorate/service";
-import type { Change, Details, Entry, Listing, LockListing } from "@quorate/service/things";
+import type { Change, Details, Entry, Listing, LockListing } from "@quorate/service/view-responses";
 
 import { isAllowed } from "../state/acl-check.ts";
 import { type AclEntry, Permission } from "../state/acl.ts";

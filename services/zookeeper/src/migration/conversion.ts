@@ -12,7 +12,7 @@ import path from "node:path";
 import { initialState, readOrigin, readSurvivor, writeMember } from "@quorate/host";
 import { encode } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
-import { mendSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
+import { repairSmallFile, readSmallFile, writeSmallFile, syncDirectorySync } from "@quorate/storage";
 
 import { ZooConfigError } from "../compat/config-error.ts";
 import type { ServerPlacement } from "../compat/place.ts";
@@ -58,7 +58,7 @@ export function markConverted(config: ZooConfig): void {
 
 /** Restores a damaged copy of the list of converted files, and returns the paths of those that it has restored. */
 export function mendConverted(config: ZooConfig): readonly string[] {
-  return mendSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), parseList);
+  return repairSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), parseList);
 }
 
 function parseList({ files }: Readonly<Record<string, unknown>>): readonly unknown[] | undefined {

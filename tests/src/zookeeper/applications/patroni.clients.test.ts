@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 
-import { bothRun, members, primaryOf, Replica } from "@quorate/testkit/peers/patroni";
+import { bothRun, members, primaryOf, PatroniServer } from "@quorate/testkit/peers/patroni";
 import { until } from "@quorate/testkit/wait";
 
 import { withApplication } from "./application.ts";
@@ -11,7 +11,7 @@ import { withApplication } from "./application.ts";
  * Waits until the primary has logged twice more that it holds the lock. One log line is not enough, because it may come
  * from a check that began before this call.
  */
-async function keepsLock(primary: Replica): Promise<void> {
+async function keepsLock(primary: PatroniServer): Promise<void> {
   const confirmations = (): number => primary.log.split("the leader with the lock").length;
   const before = confirmations();
   await until(`${primary.name} holds the lock`, () => confirmations() >= before + 2);
@@ -21,7 +21,7 @@ test("Patroni keeps its primary and timeline while the servers are killed in tur
   withApplication(async (application) => {
     const { host, servers } = application.ensemble;
     const store = { zookeeper: { hosts: servers.split(",") } };
-    const replicas = [1, 2].map((number) => new Replica(host, number, store));
+    const replicas = [1, 2].map((number) => new PatroniServer(host, number, store));
     try {
       const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
       const primary = replicas.find(({ name }) => name === first)!;

@@ -4,7 +4,7 @@
  */
 
 import { lockPage, type LockQuery, NAME_LENGTH, PAGE, previewOf } from "@quorate/service";
-import type { Change, Changes, Details, Entry, Listing, LockListing, Preview } from "@quorate/service/things";
+import type { Change, Changes, Details, Entry, Listing, LockListing, Preview } from "@quorate/service/view-responses";
 
 import type { Access } from "../../state/auth/access.ts";
 import type { Span } from "../../state/auth/key-ranges.ts";

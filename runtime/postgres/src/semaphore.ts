@@ -3,7 +3,7 @@ import { startTimer } from "@quorate/calls";
 import type { Wait } from "./connection.ts";
 
 /** Lets a fixed number of queries run at once. The others wait in their order. */
-export class Turns {
+export class Semaphore {
   private free: number;
   private readonly waiting = new Set<() => void>();
 
@@ -11,17 +11,17 @@ export class Turns {
     this.free = size;
   }
 
-  /** Resolves to false if the timeout passes first. Otherwise the caller must call {@link end} afterwards. */
-  async begin({ timeoutMs, isBackground }: Wait): Promise<boolean> {
+  /** Resolves to false if the timeout passes first. Otherwise the caller must call {@link release} afterwards. */
+  async acquire({ timeoutMs, isBackground }: Wait): Promise<boolean> {
     if (this.free > 0) {
       this.free--;
       return true;
     }
     return new Promise((resolve) => {
-      const finish = (hasTurn = true): void => {
+      const finish = (isAcquired = true): void => {
         clearTimeout(timer);
         this.waiting.delete(finish);
-        resolve(hasTurn);
+        resolve(isAcquired);
       };
       const timer = startTimer(timeoutMs, () => finish(false));
       if (isBackground) timer?.unref();
@@ -29,7 +29,7 @@ export class Turns {
     });
   }
 
-  end(): void {
+  release(): void {
     const [next] = this.waiting;
     if (next === undefined) this.free++;
     else next();
