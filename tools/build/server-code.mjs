@@ -16,7 +16,7 @@ import { prologueOf, writeNodeFiles } from "./node-files.mjs";
 /** The programs of worker threads. The source locates them with `builtFile`, by the name of their file. */
 const WORKERS = [
   "apps/cli/src/lab/exam-worker.ts",
-  "apps/cli/src/lab/fleet-worker.ts",
+  "apps/cli/src/lab/runs-worker.ts",
   "apps/server/src/threads/service-worker.ts",
   "package/src/cluster/node-worker.ts",
   "services/etcd/src/gateway/auth/password-worker.ts",

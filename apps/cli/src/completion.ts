@@ -27,14 +27,14 @@ const SHELLS = ["bash", "zsh", "fish"] as const;
 
 /** @throws CliError for an unsupported shell. */
 export function completion(shell: string, root: Command): string {
-  const places = placesOf(root, []);
+  const contexts = contextsOf(root, []);
   switch (shell) {
     case "bash":
-      return bash(places);
+      return bash(contexts);
     case "zsh":
-      return zsh(places);
+      return zsh(contexts);
     case "fish":
-      return fish(places);
+      return fish(contexts);
     default: {
       const reason = `there is no completion for "${shell}"${didYouMean(shell, SHELLS)}: bash, zsh or fish`;
       throw new CliError({ code: "usage", reason });
@@ -42,7 +42,7 @@ export function completion(shell: string, root: Command): string {
   }
 }
 
-function placesOf(command: Command, path: readonly string[]): readonly CompletionContext[] {
+function contextsOf(command: Command, path: readonly string[]): readonly CompletionContext[] {
   const help = command.createHelp();
   const options = help.visibleOptions(command);
   const flags = options.map(({ long, description }) => ({ text: long ?? "", description }));
@@ -53,20 +53,20 @@ function placesOf(command: Command, path: readonly string[]): readonly Completio
   const here: CompletionContext = { path, words: [...commands, ...shells, ...flags], files };
   const deeper = below
     .filter((each) => each.name() !== "help")
-    .flatMap((each) => placesOf(each, [...path, each.name()]));
+    .flatMap((each) => contextsOf(each, [...path, each.name()]));
   return [here, ...deeper];
 }
 
 /**
- * Generates the script for bash. The script collects the subcommands typed so far in `place`, and offers the words that
+ * Generates the script for bash. The script collects the subcommands typed so far in `context`, and offers the words that
  * can follow them.
  */
-function bash(places: readonly CompletionContext[]): string {
-  const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
-  const cases = places.map(
+function bash(contexts: readonly CompletionContext[]): string {
+  const known = contexts.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
+  const cases = contexts.map(
     ({ path, words }) => `    "${path.join(" ")}") choices="${words.map(({ text }) => text).join(" ")}" ;;`,
   );
-  const files = [...new Set(places.flatMap((place) => place.files))];
+  const files = [...new Set(contexts.flatMap((context) => context.files))];
   return `# quorate completion for bash: source <(quorate completion bash)
 _quorate() {
   local current="\${COMP_WORDS[COMP_CWORD]}" previous="\${COMP_WORDS[COMP_CWORD-1]}"
@@ -89,13 +89,13 @@ complete -F _quorate quorate
 `;
 }
 
-function zsh(places: readonly CompletionContext[]): string {
-  const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
-  const cases = places.map(({ path, words }) => {
+function zsh(contexts: readonly CompletionContext[]): string {
+  const known = contexts.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
+  const cases = contexts.map(({ path, words }) => {
     const list = words.map(({ text, description }) => quoted(`${text}:${description}`)).join(" ");
     return `    ("${path.join(" ")}") choices=(${list}) ;;`;
   });
-  const files = [...new Set(places.flatMap((place) => place.files))];
+  const files = [...new Set(contexts.flatMap((context) => context.files))];
   return `#compdef quorate
 # quorate completion for zsh: source <(quorate completion zsh)
 _quorate() {
@@ -118,8 +118,8 @@ compdef _quorate quorate
 `;
 }
 
-function fish(places: readonly CompletionContext[]): string {
-  const lines = places.flatMap(({ path, words, files }) => {
+function fish(contexts: readonly CompletionContext[]): string {
+  const lines = contexts.flatMap(({ path, words, files }) => {
     const depth = words.filter(({ text }) => !text.startsWith("-")).map(({ text }) => text);
     const seen = path.map((word) => `__fish_seen_subcommand_from ${word}`);
     const not = depth.length === 0 ? [] : [`not __fish_seen_subcommand_from ${depth.join(" ")}`];

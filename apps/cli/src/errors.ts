@@ -8,6 +8,9 @@ export const EXIT = { fine: 0, failed: 1, usage: 2, noProgram: 69, bug: 70, pass
 
 export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 
+/** Receives the exit status of the command that has run. */
+export type OnEnd = (status: ExitStatus) => void;
+
 export type CliFault =
   /** The command line is invalid. */
   | { readonly code: "usage"; readonly reason: string }
@@ -39,6 +42,11 @@ export class CliError extends Error {
     const { code } = this.fault;
     return code === "usage" || code === "passing" ? EXIT[code] : EXIT.failed;
   }
+}
+
+/** Returns the error for an invalid command line. */
+export function usage(reason: string): CliError {
+  return new CliError({ code: "usage", reason });
 }
 
 function describe(fault: CliFault): string {

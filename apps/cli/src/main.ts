@@ -27,13 +27,13 @@ export async function main(argv: readonly string[], terminal: Terminal = systemT
   let root: Command | undefined;
   try {
     let status: ExitStatus = EXIT.fine;
-    const args = argv[0] === "agent" ? canonicalFlags(argv) : withoutOwnFlags(argv);
+    const args = argv[0] === "agent" ? canonicalFlags(argv) : withPassThrough(argv);
     root = program(args[0], terminal, (ended) => (status = ended));
     await root.parseAsync(args, { from: "user" });
     return status;
   } catch (error) {
-    if (error instanceof CommanderError && root) return concludeParsing(error, root, terminal);
-    const status = conclude(error, terminal);
+    if (error instanceof CommanderError && root) return reportParserError(error, root, terminal);
+    const status = reportError(error, terminal);
     // Print the link only in a terminal, because scripts expect the error to be the last line of the output.
     const help = terminal.interactive ? helpFor(error, status) : undefined;
     if (help !== undefined) terminal.warn(`See ${help}`);
@@ -42,7 +42,7 @@ export async function main(argv: readonly string[], terminal: Terminal = systemT
 }
 
 /** Inserts `--` after `quorate etcd`, so that our parser passes every flag through to etcd's flag parser. */
-function withoutOwnFlags(argv: readonly string[]): readonly string[] {
+function withPassThrough(argv: readonly string[]): readonly string[] {
   if (argv[0] === "help" && argv[1] === "etcd") return ["etcd", "--", "--help"];
   // The parser's own `help` reads only one word, and would describe `kv` when asked about `kv put`.
   if (argv[0] === "help" && argv.length > 2) return [...argv.slice(1), "--help"];
@@ -57,7 +57,7 @@ export function onOutputError(error: NodeJS.ErrnoException): never {
   process.exit(error.code === "EPIPE" ? EXIT.fine : EXIT.failed);
 }
 
-function conclude(error: unknown, terminal: Terminal): ExitStatus {
+function reportError(error: unknown, terminal: Terminal): ExitStatus {
   if (error instanceof CliError) {
     if (error.fault.code !== "reported") terminal.warn(`quorate: ${reasonOf(error)}`);
     return error.status;
@@ -104,7 +104,7 @@ function isFileError(error: unknown): error is NodeJS.ErrnoException & { path: s
 /**
  * Converts a parser error into an exit status. The parser also throws after `--help` and `--version`, with status 0.
  */
-function concludeParsing(error: CommanderError, root: Command, terminal: Terminal): ExitStatus {
+function reportParserError(error: CommanderError, root: Command, terminal: Terminal): ExitStatus {
   if (error.exitCode === 0) return EXIT.fine;
   // A command is missing, so the help was printed.
   if (error.code === "commander.help") return EXIT.usage;

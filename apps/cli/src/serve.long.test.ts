@@ -224,7 +224,7 @@ test("a node that has stopped because of a bug may be started again, a rejected 
   assert.ok(!isRecoverable(stopped(new HostError(refused))));
 });
 
-test("the unit file restarts a node after every failure that may pass, and after no other", () => {
+test("the unit file restarts a node after every transient failure, and after no other", () => {
   const unit = fs.readFileSync(new URL("../../../deploy/quorate.service", import.meta.url), "utf8");
   const setting = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(unit)?.[1] ?? "";
   assert.equal(setting("Restart"), "on-failure");

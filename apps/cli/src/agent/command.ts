@@ -3,6 +3,8 @@
 import { agentTable, CONFIG_FLAGS, DISABLE_COMPRESSION } from "@quorate/serf/flags";
 import { type Command, Option } from "commander";
 
+import { collect } from "../cluster/flags.ts";
+
 /** Adds the agent's flags to a command. Users may also write them with a single dash. */
 export function addAgentFlags(command: Command): Command {
   for (const { kind, flag, argument, description } of Object.values(agentTable)) {
@@ -10,7 +12,7 @@ export function addAgentFlags(command: Command): Command {
     const many = kind === "list" || kind === "tags";
     const flags = argument === undefined ? `--${flag}` : `--${flag} ${argument}`;
     if (kind === "secret") command.addOption(new Option(flags).hideHelp());
-    else if (many) command.option(flags, description, gather);
+    else if (many) command.option(flags, description, collect);
     else command.option(flags, description);
   }
   // Config files and directories share one list, because they are read in the order in which their flags were given.
@@ -26,8 +28,4 @@ export function addAgentFlags(command: Command): Command {
     });
   }
   return command.option(`--${DISABLE_COMPRESSION}`, "disable compression of sent messages");
-}
-
-function gather(value: string, before: readonly string[] = []): readonly string[] {
-  return [...before, value];
 }

@@ -13,7 +13,7 @@ import { metricsPort } from "./metrics-port.ts";
 
 /** How long a graceful leave may take, in addition to the broadcast timeout. */
 const LEAVE_MS = 3000;
-const LEAST_RETRY_MS = 1000;
+const MIN_RETRY_MS = 1000;
 
 /** Describes why the agent stopped. `reason` is empty unless there was an error. */
 interface End {
@@ -89,16 +89,17 @@ async function start(
 
 /** Tries to join the `retry_join` addresses until it succeeds or runs out of attempts. They then remain its seeds. */
 async function retryJoin(service: SerfService, settings: AgentSettings, end: (end: End) => void): Promise<void> {
-  const { retry_join: places, retry_max_attempts: most, replay_on_join: replay } = settings;
-  if (places.length === 0) return;
-  const waitMs = Math.max(LEAST_RETRY_MS, settings.retry_interval);
+  const { retry_join: addresses, retry_max_attempts: maxAttempts, replay_on_join: replay } = settings;
+  if (addresses.length === 0) return;
+  const waitMs = Math.max(MIN_RETRY_MS, settings.retry_interval);
   for (let attempt = 1; ; attempt++) {
     try {
-      await service.agent.join(places, replay);
-      return await service.agent.watchSeeds(places);
+      await service.agent.join(addresses, replay);
+      return await service.agent.watchSeeds(addresses);
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
-      if (most > 0 && attempt > most) return end({ isExpected: false, reason: "maximum retry join attempts made" });
+      if (maxAttempts > 0 && attempt > maxAttempts)
+        return end({ isExpected: false, reason: "maximum retry join attempts made" });
     }
     await new Promise((resolve) => setTimeout(resolve, waitMs).unref());
   }

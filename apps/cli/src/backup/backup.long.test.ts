@@ -199,7 +199,7 @@ test("no node starts after a restore was killed while it read the file", async (
 
 const isRoot = process.getuid?.() === 0;
 
-test("root leaves the files of a node to the node's user", { skip: !isRoot }, async (t) => {
+test("commands that root runs leave a node's files owned by the node's user", { skip: !isRoot }, async (t) => {
   const dataDir = path.join(temporaryDirectory(t), "n1");
   const place = ["--data-dir", dataDir, "--port-base", "0", "--services", "etcd"];
   const node = new Running(t, ["serve", "--name", "n1", ...place]);
@@ -216,7 +216,7 @@ test("root leaves the files of a node to the node's user", { skip: !isRoot }, as
   }
 });
 
-test("a restore by root ends by saying whose the data is", { skip: !isRoot }, async (t) => {
+test("a restore by root reports that root owns the data", { skip: !isRoot }, async (t) => {
   const directory = temporaryDirectory(t);
   const { nodes } = await startUp(t, directory);
   const file = path.join(directory, "backup");

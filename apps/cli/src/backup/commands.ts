@@ -32,8 +32,8 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { type Checked, toFile, toStandardOutput } from "./destinations.ts";
-import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
-import { lacksChain, NEW_CHAIN, positionOf, survey } from "./survey.ts";
+import { askMembers, laterEntries, namesOf, splitBrainRisk } from "./former-members.ts";
+import { lacksChain, NEW_CHAIN, positionOf, describeRecovery } from "./describe-data.ts";
 
 export interface BackupFlags extends ClusterFlags {
   readonly serializable?: boolean;
@@ -201,7 +201,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
         remains === undefined
           ? aboutInterruption(bumpRevision)
           : [
-              ...survey(remains),
+              ...describeRecovery(remains),
               ...remains.services.flatMap(omissionsOf),
               ...aboutRevisions(remains.hasRevision, bumpRevision, remedy),
             ];
@@ -242,7 +242,7 @@ async function checkRestore(
   // Members of the new cluster may run at the old addresses already.
   const old = reports.filter(({ clusterId }) => clusterId === cluster.clusterId);
   const remedy = "Stop it first, or pass --force to create a separate cluster next to it";
-  refuse("restore", stillWorks({ reports: old, silent }), laterEntries(old, groups), remedy);
+  refuse("restore", splitBrainRisk({ reports: old, silent }), laterEntries(old, groups), remedy);
 }
 
 /**
@@ -256,7 +256,7 @@ async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<voi
   const old = running.reports.filter(({ clusterId }) => clusterId === remains.clusterId);
   const lost = laterEntries(old, remains.services);
   const remedy = `Start ${remains.formerName} as it is, or replace it with quorate members; --force stops the other cluster`;
-  refuse("recover", stillWorks(running), lost, remedy);
+  refuse("recover", splitBrainRisk(running), lost, remedy);
   const ahead = old.filter((report) => laterEntries([report], remains.services) !== undefined);
   const cause = lost && `there is newer data on ${namesOf(ahead)}`;
   refuse("recover", cause, lost, "Recover the member with the newest data, or give --force");

@@ -43,7 +43,7 @@ export async function listening(members: readonly KnownMember[]): Promise<readon
  * Explains why the old cluster may still accept writes, which the new cluster would miss. Returns undefined if it
  * cannot accept any.
  */
-export function stillWorks({ reports, silent }: Running): string | undefined {
+export function splitBrainRisk({ reports, silent }: Running): string | undefined {
   const serving = reports.filter(({ groups }) => groups.some(({ leader }) => leader !== null));
   if (serving.length > 0) return `a cluster with a leader runs on ${namesOf(serving)}`;
   if (silent.length === 0) return undefined;

@@ -66,7 +66,7 @@ test("later nodes and clients get certificates from the same authority, and a cl
   assert.equal(certificate("ann").subjectAltName, "DNS:operator");
 });
 
-test("a renewal keeps the key, the names and the former certificate, and ends with the authority at the latest", async (t) => {
+test("a renewal keeps the key, the names and the former certificate, and expires no later than the authority", async (t) => {
   const { certs, read, files, certificate } = workspace(t);
   await certs("create n1=10.0.0.1 n2=10.0.0.2 --days 1");
   const [former, other] = [certificate("n1"), read("n2/cert.pem")];

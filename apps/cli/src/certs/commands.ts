@@ -6,7 +6,7 @@ import path from "node:path";
 
 import { resolveSettings, wholeNumber } from "@quorate/server/settings";
 
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { AUTHORITY, CertificateDirectory } from "./directory.ts";
 import type { Holder } from "@quorate/net/x509";
@@ -169,8 +169,4 @@ function until(issued: readonly X509Certificate[]): string {
 function print(terminal: Terminal, paragraphs: readonly string[]): ExitStatus {
   terminal.write(`${paragraphs.join("\n\n")}\n`);
   return EXIT.fine;
-}
-
-function usage(reason: string): CliError {
-  return new CliError({ code: "usage", reason });
 }

@@ -3,10 +3,8 @@
 import { type Command, InvalidArgumentError } from "commander";
 
 import { overHttp } from "../cluster/flags.ts";
-import type { ExitStatus } from "../errors.ts";
+import type { OnEnd } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-
-type OnEnd = (status: ExitStatus) => void;
 
 export function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void {
   overHttp(

@@ -44,7 +44,7 @@ export interface Endpoints {
 }
 
 /** Default number of nodes of `quorate up`. */
-const USUAL_NODES = 3;
+const DEFAULT_NODES = 3;
 
 /**
  * Returns the addresses to use for one kind of port: the socket in --data-dir, the list in --endpoints, or else the
@@ -98,7 +98,7 @@ function tokenFileOf({ operatorTokenFile }: ClusterFlags): string | undefined {
 export function localEndpoints(portBase: string | undefined, port: NamedPort): readonly string[] {
   const sources = { flags: { portBase }, environment: process.env };
   const { values } = resolveSettings({ portBase: nodeTable.portBase }, sources);
-  return Array.from({ length: USUAL_NODES }, (_, index) =>
+  return Array.from({ length: DEFAULT_NODES }, (_, index) =>
     formatAddress({ host: "127.0.0.1", port: portIn(portBaseOf(values.portBase, index), port) }),
   );
 }

@@ -1,9 +1,19 @@
-/** Flags that commands share. */
+/** Flags and help texts that commands share. */
 
 import type { Command } from "commander";
 
 import { withPort } from "./either-port.ts";
 import type { ClusterFlags } from "./endpoints.ts";
+
+/** Parses an option that may be repeated, by appending each value to the earlier ones. */
+export function collect(value: string, before: readonly string[] = []): readonly string[] {
+  return [...before, value];
+}
+
+/** Formats the examples at the end of a command's help. */
+export function examples(...lines: readonly string[]): string {
+  return `\nExamples:\n${lines.map((line) => `  ${line}`.trimEnd()).join("\n")}`;
+}
 
 /** Adds the flags of commands that use the nodes' HTTP ports. */
 export function overHttp(command: Command): Command {

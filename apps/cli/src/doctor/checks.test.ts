@@ -52,7 +52,7 @@ function findingsWith(changes: Changes | undefined): readonly string[] {
 
 test("a healthy cluster has no finding", () => assert.deepEqual(findingsWith({}), []));
 
-test("two clusters under one name do not work, although each has a leader", () => {
+test("two clusters with the same name are reported as a problem, although each has a leader", () => {
   const nodes = NAMES.map((name) => {
     const changes = name === "n3" ? { clusterId: "d", group: { role: "leader", leader: "n3" } } : {};
     return { name, endpoint: "h:1", report: reportOf(name, changes) };
@@ -98,7 +98,7 @@ test("the members of a replaced cluster are told to join the new one or to recov
   for (const { remedy } of findings) assert.match(remedy, /^if the new cluster is the right one.*quorate recover/);
 });
 
-test("a quota that follows from the heap asks for no more memory", () => {
+test("a quota that is derived from the heap size causes no advice to add memory", () => {
   const size = { bytes: 0, maxBytes: 4 * GIB };
   const findings = findingsWith({ group: { name: "chubby", size } });
   assert.deepEqual(

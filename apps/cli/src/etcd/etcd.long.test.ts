@@ -32,7 +32,7 @@ function configFile(t: TestContext, text: string): string {
   return `--config-file=${file}`;
 }
 
-test("the settings of a member keep their meaning", async () => {
+test("etcd's flags are translated to the equivalent settings", async () => {
   const text = `-name infra0 --data-dir=/nowhere/x --snapshot-count 5 --heartbeat-interval=50
     --listen-peer-urls http://10.0.1.10:2380 --listen-client-urls=http://10.0.1.10:2379,http://localhost:2379
     --initial-cluster=infra0=http://10.0.1.10:2380,infra1=http://10.0.1.11:2380
@@ -97,7 +97,7 @@ test("a file that is not a mapping in YAML is rejected, without a quotation of i
   await assert.rejects(translated(configFile(t, 'name: "a')), /at line 1, column \d+$/);
 });
 
-test("a switch has the spellings of Go, and never takes the next argument", async () => {
+test("a boolean flag accepts Go's spellings, and never takes the next argument", async () => {
   const args = ["--experimental-compact-hash-check-enabled", "--data-dir=d", "--debug=1"];
   const options = await read(args, { ETCD_FORCE_NEW_CLUSTER: "False" });
   assert.deepEqual(Object.fromEntries(options.values), {
@@ -109,7 +109,7 @@ test("a switch has the spellings of Go, and never takes the next argument", asyn
   await assert.rejects(translated("--client-cert-auth=yes"), /invalid boolean value "yes"/);
 });
 
-test("the retention is a duration of Go, a number of hours, or a number of revisions", async () => {
+test("the compaction retention is a Go duration, a number of hours, or a number of revisions", async () => {
   for (const [mode, given, expected] of [
     ["periodic", "1h30m0s", "5400s"],
     ["periodic", "2", "7200s"],
@@ -122,7 +122,7 @@ test("the retention is a duration of Go, a number of hours, or a number of revis
   }
 });
 
-test("what would change the meaning is refused, with the alternative", async (t) => {
+test("a flag that cannot be honoured is refused, and the error names the alternative", async (t) => {
   await assert.rejects(translated("--nmae", "x"), /^ServerError: flag provided but not defined: -nmae$/);
   for (const setting of ["--enable-v2", "--proxy=on", configFile(t, "discovery-config:\n  endpoints: [x]")]) {
     await assert.rejects(translated(setting), /is not supported/);
@@ -151,7 +151,7 @@ test("the data is below `member`, unless --data-dir itself has some", async (t) 
   await assert.rejects(directoryWith("member/FORMAT", "member/snap"), /snap is from etcd/);
 });
 
-test("a founder remains one if its first start has failed, and the state is `existing` then", async (t) => {
+test("a founder whose first start has failed still founds the cluster with --initial-cluster-state existing", async (t) => {
   const dataDir = temporaryDirectory(t);
   const cluster = "--initial-cluster=a=http://h1:2380,b=http://h2:2380";
   const start = async (nodeId: string) => {

@@ -139,7 +139,7 @@ async function plan(args: readonly string[], variables: Given = {}) {
 }
 
 for (const [way, give] of Object.entries(WAYS)) {
-  test(`each ${way} changes the member, is refused with an alternative, or is named with a reason`, async (t) => {
+  test(`each ${way} takes effect, is refused with an alternative, or is logged as ignored with a reason`, async (t) => {
     enterDirectory(t);
     for (const [name, flag] of FLAGS) {
       if (flag.type === "refused") {
@@ -159,7 +159,7 @@ for (const [way, give] of Object.entries(WAYS)) {
   });
 }
 
-test("a setting without an effect beside the others is named, unless it describes the member", async (t) => {
+test("a setting that the others make ineffective is logged as ignored, unless it describes the member", async (t) => {
   enterDirectory(t);
   fs.writeFileSync("etcd.yml", "nmae: a");
   const notesOf = async (text: string, variables?: Given) => (await plan(text.split(" "), variables)).notes;
@@ -178,7 +178,7 @@ test("a setting without an effect beside the others is named, unless it describe
   ]);
 });
 
-test("settings that cannot be followed together are refused", async (t) => {
+test("contradictory settings are refused", async (t) => {
   enterDirectory(t);
   for (const [given, reason] of [
     [{ ...CLIENT_TLS, "client-cert-auth": "true" }, /--client-cert-auth also needs --trusted-ca-file/],
@@ -197,7 +197,7 @@ test("settings that cannot be followed together are refused", async (t) => {
   }
 });
 
-test("a generated certificate has its years, and is kept for the next start", async (t) => {
+test("a generated certificate is valid for the configured years, and is kept for the next start", async (t) => {
   enterDirectory(t);
   const args = ["--listen-client-urls=https://127.0.0.1:1", "--auto-tls", "--self-signed-cert-validity=3"];
   const { text } = await plan(args);

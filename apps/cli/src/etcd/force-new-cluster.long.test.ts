@@ -34,7 +34,7 @@ async function survivor(t: TestContext, onConnection: (socket: net.Socket) => vo
   return { member, force };
 }
 
-test("a member is not forced while another one runs with a closed port for status", async (t) => {
+test("--force-new-cluster is refused while another member runs, even if it reports no status", async (t) => {
   let isStopped = false;
   // Act like a proxy, which closes connections when the member behind it is stopped.
   const { member, force } = await survivor(t, (socket) => (isStopped ? socket.destroy() : socket.resume()));
@@ -50,7 +50,7 @@ test("a member is not forced while another one runs with a closed port for statu
   await until(async () => forced.stderr.includes("has made a the only member"));
 });
 
-test("an interrupted forced start is not completed while another member runs", async (t) => {
+test("an interrupted --force-new-cluster is not completed while another member runs", async (t) => {
   const { member, force } = await survivor(t, (socket) => socket.resume());
   // Simulate an interrupted recovery: the new data is complete, but none of it has been moved into place yet.
   fs.renameSync(member, `${member}.new`);

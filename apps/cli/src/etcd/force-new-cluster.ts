@@ -15,8 +15,8 @@ import { hasNodeData, type KnownMember, recover, type Remains } from "@quorate/s
 import { readSavedCluster } from "@quorate/server/settings";
 import { syncDirectorySync } from "@quorate/storage";
 
-import { askMembers, listening, stillWorks } from "../backup/former-members.ts";
-import { survey } from "../backup/survey.ts";
+import { askMembers, listening, splitBrainRisk } from "../backup/former-members.ts";
+import { describeRecovery } from "../backup/describe-data.ts";
 import { CliError } from "../errors.ts";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
@@ -50,7 +50,7 @@ export async function forceNewCluster(
       // An earlier recovery was interrupted, and the other members may have come back since. Take their addresses from
       // the flags, because the old data may have been moved away already.
       const others = cluster.filter((each) => each.name !== name).map(known);
-      const cause = stillWorks({ reports: [], silent: await listening(others) });
+      const cause = splitBrainRisk({ reports: [], silent: await listening(others) });
       if (cause === undefined) return true;
       throw refusal(cause, "stop the other members first, or wipe this one and add it again");
     }
@@ -66,7 +66,7 @@ export async function forceNewCluster(
     // record founding members that never connected, and it may lack the addresses of all founding members.
     const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
     await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], tls);
-    log(`drops the other members. ${survey(remains).join("\n")}`);
+    log(`drops the other members. ${describeRecovery(remains).join("\n")}`);
     return true;
   });
   if (kept === undefined) return;
@@ -88,7 +88,7 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
  * Refuses to continue if another member has a leader, because that cluster accepts writes that the new one would miss.
  */
 async function refuseSplit(peers: Remains["peers"], tls: HostTls | undefined): Promise<void> {
-  const cause = stillWorks(await askMembers(peers.map(known), tls));
+  const cause = splitBrainRisk(await askMembers(peers.map(known), tls));
   if (cause !== undefined) throw refusal(cause, "start without the flag, or stop the other members first");
 }
 

@@ -31,7 +31,7 @@ export class RotatingFile {
     fs.mkdirSync(this.file.dir, { recursive: true });
     this.descriptor = fs.openSync(file, "a");
     this.bytes = fs.fstatSync(this.descriptor).size;
-    this.tidy();
+    this.pruneBackups();
   }
 
   /** Appends a line. An error goes to standard error, because a member must go on serving without its log. */
@@ -59,10 +59,10 @@ export class RotatingFile {
     const former = this.descriptor;
     this.descriptor = fs.openSync(current, "a", fs.fstatSync(former).mode);
     fs.closeSync(former);
-    this.tidy();
+    this.pruneBackups();
   }
 
-  private tidy(): void {
+  private pruneBackups(): void {
     const { maxBackups, maxAgeMs, isCompressed } = this.rotation;
     const run = async (): Promise<void> => {
       for (const [index, { file, time }] of this.backups().entries()) {

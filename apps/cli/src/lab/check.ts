@@ -33,7 +33,7 @@ export interface CheckFlags {
  * How many states of a user's protocol are explored by default. Without a limit, an infinite model would exhaust the
  * memory.
  */
-const OWN_STATES = 2_000_000;
+const DEFAULT_MAX_STATES = 2_000_000;
 
 /**
  * Checks the models of one protocol. The exit status is 1 if an invariant is violated, or if a state count differs from
@@ -77,7 +77,7 @@ async function modelOfModule(file: string, { bug, model, set = [] }: CheckFlags)
     model: bug ?? "model",
     summary: requests === "" ? "without requests" : `with the requests ${requests}`,
     settings,
-    run: (limits, options) => search(customModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
+    run: (limits, options) => search(customModel(definition, limits, bug), { maxStates: DEFAULT_MAX_STATES, ...options }),
   };
 }
 

@@ -7,7 +7,7 @@ import path from "node:path";
 
 import { comparison, type Section } from "@quorate/specs/comparison";
 
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
 export interface CompareFlags {
@@ -47,8 +47,4 @@ export function compare(names: readonly string[], { nodes, svg }: CompareFlags, 
     for (const [file, plot] of plots?.() ?? []) writeFileSync(path.join(svg, file), plot);
   }
   return EXIT.fine;
-}
-
-function usage(reason: string): CliError {
-  return new CliError({ code: "usage", reason });
 }

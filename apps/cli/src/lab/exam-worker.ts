@@ -8,7 +8,7 @@ import { findPlanted, plantedOf } from "@quorate/specs/models";
 import { loadSubject } from "./subjects.ts";
 
 /** A bug to search for. */
-export interface Paper {
+export interface BugSearch {
   readonly protocol: string;
   readonly bug: string;
   readonly budget: number;
@@ -16,7 +16,7 @@ export interface Paper {
 }
 
 /** The result of a search. The fields after `found` are only present if the bug was found. */
-export interface Grade {
+export interface SearchResult {
   readonly bug: string;
   readonly sentence: string;
   readonly events: number;
@@ -47,16 +47,16 @@ const SHRINK_BUDGET = 10_000_000;
  * A failing simulation with more random decisions than this is hard to read, so the model checker is asked for a
  * shorter counterexample.
  */
-const LEGIBLE = 60;
+const MAX_READABLE_DECISIONS = 60;
 /** Maximum number of states per model when the checker looks for a shorter counterexample. */
 const MODEL_STATES = 1_000_000;
 
-async function grade({ protocol, bug: name, budget, shrink }: Paper): Promise<Grade> {
+async function searchFor({ protocol, bug: name, budget, shrink }: BugSearch): Promise<SearchResult> {
   const subject = await loadSubject(protocol);
   const bug = subject?.bugs.find((each) => each.name === name);
   if (subject === undefined || bug === undefined) throw new Error(`${protocol} has no bug ${name}`);
-  const graded = examine(subject, bug, { budget, shrinkBudget: shrink ? SHRINK_BUDGET : 0 });
-  const { events, found } = graded;
+  const examined = examine(subject, bug, { budget, shrinkBudget: shrink ? SHRINK_BUDGET : 0 });
+  const { events, found } = examined;
   const { sentence } = bug;
   if (found === undefined || !found.expected) {
     return { bug: name, sentence, events, found: false, ...foundByModel(protocol, name) };
@@ -74,12 +74,12 @@ async function grade({ protocol, bug: name, budget, shrink }: Paper): Promise<Gr
     text: shrunk?.finding.text ?? finding.text,
     run: encodeRun(shrunk?.run ?? run, subject),
     ...(shrunk === undefined ? {} : { from: shrunk.from, to: shrunk.to }),
-    ...((shrunk?.to ?? 0) > LEGIBLE ? shorter(protocol, name) : {}),
+    ...((shrunk?.to ?? 0) > MAX_READABLE_DECISIONS ? shorter(protocol, name) : {}),
   };
 }
 
 /** Asks the model checker for a shorter counterexample. It is used when a failing run is still long after shrinking. */
-function shorter(protocol: string, bug: string): Partial<Grade> {
+function shorter(protocol: string, bug: string): Partial<SearchResult> {
   const { model, states, path } = foundByModel(protocol, bug, MODEL_STATES);
   if (model === undefined || states === undefined || path === undefined) return {};
   return { model, states, path };
@@ -89,7 +89,7 @@ function shorter(protocol: string, bug: string): Partial<Grade> {
  * Runs the model checker to find a planted bug. Returns an empty result if the bug cannot be planted in any of the
  * protocol's models.
  */
-function foundByModel(protocol: string, bug: string, maxStates?: number): Partial<Grade> {
+function foundByModel(protocol: string, bug: string, maxStates?: number): Partial<SearchResult> {
   if (!plantedOf(protocol).includes(bug)) return {};
   const { model, states, verdict } = findPlanted(protocol, bug, { maxStates });
   const { violation } = verdict;
@@ -101,7 +101,7 @@ function foundByModel(protocol: string, bug: string, maxStates?: number): Partia
   return { found: true, by: "checker", model, states, path, invariant, text };
 }
 
-parentPort?.on("message", (paper: Paper) => {
+parentPort?.on("message", (search: BugSearch) => {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-  void grade(paper).then((result) => parentPort?.postMessage(result));
+  void searchFor(search).then((result) => parentPort?.postMessage(result));
 });

@@ -9,7 +9,7 @@ import { EXAM_BUDGET, type Subject } from "@quorate/lab";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import type { Grade, Paper } from "./exam-worker.ts";
+import type { SearchResult, BugSearch } from "./exam-worker.ts";
 import { checkBug, LAB_HINT, protocolOf } from "./protocols.ts";
 
 export interface ExamFlags {
@@ -28,25 +28,25 @@ export async function exam(protocol: string, flags: ExamFlags, terminal: Termina
     throw new CliError({ code: "usage", reason: `${protocol} has no planted bugs to find; list some under "bugs"` });
   }
   const bugs = subject.bugs.map(({ name }) => name).filter((name) => name === (flags.bug ?? name));
-  const grades = new Map<string, Grade>();
+  const results = new Map<string, SearchResult>();
   const live = terminal.interactive && flags.json !== true;
-  await hand(subject, bugs, flags, (grade) => {
-    grades.set(grade.bug, grade);
-    if (flags.json === true) terminal.write(`${JSON.stringify(grade)}\n`);
-    if (live) terminal.write(`\r\u001B[K${grades.size}/${bugs.length} bugs, last: ${grade.bug}`);
+  await searchInThreads(subject, bugs, flags, (result) => {
+    results.set(result.bug, result);
+    if (flags.json === true) terminal.write(`${JSON.stringify(result)}\n`);
+    if (live) terminal.write(`\r\u001B[K${results.size}/${bugs.length} bugs, last: ${result.bug}`);
   });
   if (live) terminal.write("\r\u001B[K");
-  const all = bugs.flatMap((name) => grades.get(name) ?? []);
+  const all = bugs.flatMap((name) => results.get(name) ?? []);
   if (flags.json !== true) terminal.write(report(protocol, all, terminal));
-  return all.every((grade) => grade.found) ? EXIT.fine : EXIT.failed;
+  return all.every((result) => result.found) ? EXIT.fine : EXIT.failed;
 }
 
 /** Assigns the bugs to worker threads, one at a time. */
-async function hand(
+async function searchInThreads(
   subject: Subject,
   bugs: readonly string[],
   flags: ExamFlags,
-  onGrade: (grade: Grade) => void,
+  onResult: (result: SearchResult) => void,
 ): Promise<void> {
   const left = [...bugs];
   const jobs = Math.min(flags.jobs ?? availableParallelism(), bugs.length);
@@ -56,17 +56,17 @@ async function hand(
       const next = (): void => {
         const bug = left.shift();
         if (bug === undefined) return void worker.terminate();
-        const paper: Paper = {
+        const search: BugSearch = {
           protocol: subject.name,
           bug,
           budget: flags.budget ?? EXAM_BUDGET,
           shrink: flags.shrink !== false,
         };
         // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-        worker.postMessage(paper);
+        worker.postMessage(search);
       };
-      worker.on("message", (grade: Grade) => {
-        onGrade(grade);
+      worker.on("message", (result: SearchResult) => {
+        onResult(result);
         next();
       });
       worker.on("error", reject);
@@ -76,7 +76,7 @@ async function hand(
   await Promise.all(Array.from({ length: jobs }, work));
 }
 
-function report(protocol: string, grades: readonly Grade[], { paint }: Terminal): string {
+function report(protocol: string, results: readonly SearchResult[], { paint }: Terminal): string {
   const columns = [
     { title: "bug" },
     { title: "found by" },
@@ -85,9 +85,9 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
     { title: "broke" },
     { title: "decisions" },
   ] as const;
-  const rows = grades.map((grade): readonly Cell[] => {
-    const { bug, events, found, by, model, states, path, scenario, seed, invariant } = grade;
-    const { from, to } = grade;
+  const rows = results.map((result): readonly Cell[] => {
+    const { bug, events, found, by, model, states, path, scenario, seed, invariant } = result;
+    const { from, to } = result;
     if (!found) return [bug, { text: "missed", colour: "red" }, "", String(events)];
     if (by === "checker") {
       return [bug, `checker: ${model}`, "", String(events), invariant ?? "", `${states} states`];
@@ -96,7 +96,7 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
     const size = path === undefined ? shrunk : `${shrunk}; checker: ${path} steps`;
     return [bug, scenario ?? "", String(seed), String(events), invariant ?? "", size];
   });
-  const runs = grades
+  const runs = results
     .filter(({ found }) => found)
     .map(({ bug, sentence, run, path }) => {
       // The model checker's counterexample is already as short as possible. To see it again, the user repeats the
@@ -104,8 +104,8 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
       const again = run === undefined || path !== undefined ? `check ${protocol} --bug ${bug}` : `replay ${run}`;
       return `\n${paint("bold", bug)}: ${sentence}\n  quorate ${again}\n`;
     });
-  const found = grades.filter((grade) => grade.found).length;
-  const verdict = paint(found === grades.length ? "green" : "red", `${found} of ${grades.length} bugs found.`);
+  const found = results.filter((result) => result.found).length;
+  const verdict = paint(found === results.length ? "green" : "red", `${found} of ${results.length} bugs found.`);
   const hint = runs.some((each) => each.includes("quorate replay")) ? LAB_HINT : "";
   return `${table(columns, rows, paint)}${runs.join("")}${hint}\n${verdict}\n`;
 }

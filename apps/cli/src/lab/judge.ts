@@ -16,9 +16,9 @@ import { reasonOf } from "@quorate/server/settings";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-const PROMISES = ["linearizable", "sequential", "sessions", "isolation"] as const;
+const MODELS = ["linearizable", "sequential", "sessions", "isolation"] as const;
 
-type Promised = (typeof PROMISES)[number];
+type ConsistencyModel = (typeof MODELS)[number];
 
 export interface JudgeFlags {
   readonly promise?: string;
@@ -27,7 +27,7 @@ export interface JudgeFlags {
 }
 
 /** The result for one file: `verdict`, and the location of the violation. */
-interface Ruling {
+interface FileResult {
   readonly good: boolean;
   readonly json: { readonly verdict: string; readonly [field: string]: unknown };
   /** Further lines of text output. */
@@ -36,10 +36,10 @@ interface Ruling {
 
 /** Checks each history file, where `-` means standard input. The exit status is 1 unless all histories are valid. */
 export async function judge(files: readonly string[], flags: JudgeFlags, terminal: Terminal): Promise<ExitStatus> {
-  const promised = promisedBy(flags.promise);
+  const model = modelNamed(flags.promise);
   let status: ExitStatus = EXIT.fine;
   for (const file of files) {
-    const { good, json, details } = await ruling(file, promised, flags.budget);
+    const { good, json, details } = await judgeFile(file, model, flags.budget);
     if (!good) status = EXIT.failed;
     if (flags.json === true) {
       terminal.write(`${JSON.stringify({ file, ...json })}\n`);
@@ -51,18 +51,22 @@ export async function judge(files: readonly string[], flags: JudgeFlags, termina
   return status;
 }
 
-function promisedBy(name: string | undefined): Promised | undefined {
+function modelNamed(name: string | undefined): ConsistencyModel | undefined {
   if (name === undefined) return undefined;
-  const known = PROMISES.find((promise) => promise === name);
+  const known = MODELS.find((promise) => promise === name);
   if (known !== undefined) return known;
-  const reason = `--promise must be one of ${PROMISES.join(", ")}${didYouMean(name, PROMISES)}`;
+  const reason = `--promise must be one of ${MODELS.join(", ")}${didYouMean(name, MODELS)}`;
   throw new CliError({ code: "usage", reason });
 }
 
-async function ruling(file: string, promised: Promised | undefined, budget: number | undefined): Promise<Ruling> {
+async function judgeFile(
+  file: string,
+  model: ConsistencyModel | undefined,
+  budget: number | undefined,
+): Promise<FileResult> {
   try {
     const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
-    return rule(history, promised ?? usualFor(history), budget === undefined ? {} : { budget });
+    return judgeHistory(history, model ?? defaultModel(history), budget === undefined ? {} : { budget });
   } catch (error) {
     const isExpected = error instanceof HistoryError || (isError(error) && "code" in error);
     if (!isExpected) throw error;
@@ -75,12 +79,12 @@ async function ruling(file: string, promised: Promised | undefined, budget: numb
  * Chooses the default check: the isolation level for a history of transactions, and linearizability for single
  * operations.
  */
-function usualFor(history: string): Promised {
+function defaultModel(history: string): ConsistencyModel {
   return /^\s*\[?\s*\{[^]*?"type"\s*:\s*"txn"/.test(history.slice(0, 10_000)) ? "isolation" : "linearizable";
 }
 
-function rule(history: string, promised: Promised, options: { readonly budget?: number }): Ruling {
-  switch (promised) {
+function judgeHistory(history: string, model: ConsistencyModel, options: { readonly budget?: number }): FileResult {
+  switch (model) {
     case "linearizable": {
       const verdict = judgeLinearizable(history, options);
       if (verdict.verdict === "linearizable") return good("linearizable");
@@ -108,6 +112,6 @@ function rule(history: string, promised: Promised, options: { readonly budget?: 
   }
 }
 
-function good(verdict: string): Ruling {
+function good(verdict: string): FileResult {
   return { good: true, json: { verdict }, details: [] };
 }

@@ -114,7 +114,7 @@ test("exam uses the model checker for bugs that no seed finds within the budget"
   assert.equal(grade.by, "checker");
 });
 
-test("the page is written as files, and the address of a moment can be replayed", async (t) => {
+test("the page is written as files, and a URL from it can be replayed", async (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-lab-"));
   t.after(() => rmSync(directory, { recursive: true }));
   assert.equal((await ask("lab", "--out", directory)).status, 0);

@@ -2,23 +2,22 @@
 
 import { type Command, InvalidArgumentError } from "commander";
 
-import type { ExitStatus } from "../errors.ts";
+import { collect, examples } from "../cluster/flags.ts";
+import type { OnEnd } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-type Ended = (status: ExitStatus) => void;
-
 /** Adds `lab`, `compare`, `simulate`, `replay`, `exam`, `check` and `judge`. */
-export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
-  addPage(root, terminal, ended);
-  addCompare(root, terminal, ended);
-  addSimulate(root, terminal, ended);
-  addReplay(root, terminal, ended);
-  addExam(root, terminal, ended);
-  addCheck(root, terminal, ended);
-  addJudge(root, terminal, ended);
+export function addLab(root: Command, terminal: Terminal, onEnd: OnEnd): void {
+  addPage(root, terminal, onEnd);
+  addCompare(root, terminal, onEnd);
+  addSimulate(root, terminal, onEnd);
+  addReplay(root, terminal, onEnd);
+  addExam(root, terminal, onEnd);
+  addCheck(root, terminal, onEnd);
+  addJudge(root, terminal, onEnd);
 }
 
-function addPage(root: Command, terminal: Terminal, ended: Ended): void {
+function addPage(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("lab [run]")
     .description("open the lab in a browser: inject faults into a protocol and rewind it, or view a failing run")
@@ -38,11 +37,11 @@ function addPage(root: Command, terminal: Terminal, ended: Ended): void {
       ),
     )
     .action(async (run: string | undefined, flags) =>
-      ended(await (await import("./page.ts")).lab(run, flags, terminal)),
+      onEnd(await (await import("./page.ts")).lab(run, flags, terminal)),
     );
 }
 
-function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
+function addCompare(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("compare [sections...]")
     .description("measure the protocols in simulated clusters: messages, writes, latency, crashes")
@@ -58,11 +57,11 @@ function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
       ),
     )
     .action(async (names, flags) => {
-      ended((await import("./compare.ts")).compare(names, flags, terminal));
+      onEnd((await import("./compare.ts")).compare(names, flags, terminal));
     });
 }
 
-function addCheck(root: Command, terminal: Terminal, ended: Ended): void {
+function addCheck(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("check [protocol]")
     .description("run the model checker: search all behaviours of a small cluster for violated invariants")
@@ -77,10 +76,10 @@ function addCheck(root: Command, terminal: Terminal, ended: Ended): void {
       "after",
       `${examples("quorate check raft", "quorate check ./my-protocol.mjs --set crashes=2", "quorate check raft --model elections --set elections=3 terms=3", "quorate check raft --bug campaigns-before-durable", "quorate check --published --json")}\n\nStatus 0: all invariants hold. 1: one is violated, or a count is wrong. 2: invalid usage.`,
     )
-    .action(async (protocol, flags) => ended(await (await import("./check.ts")).check(protocol, flags, terminal)));
+    .action(async (protocol, flags) => onEnd(await (await import("./check.ts")).check(protocol, flags, terminal)));
 }
 
-function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
+function addJudge(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("judge <file...>")
     .description('check the consistency of recorded histories; "-" is stdin')
@@ -100,10 +99,10 @@ function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
         "Status 0: all histories are valid. 1: one is not, or cannot be read. 2: invalid usage.",
       ),
     )
-    .action(async (files: string[], flags) => ended(await (await import("./judge.ts")).judge(files, flags, terminal)));
+    .action(async (files: string[], flags) => onEnd(await (await import("./judge.ts")).judge(files, flags, terminal)));
 }
 
-function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
+function addSimulate(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("simulate <protocol>")
     .description("simulate a protocol, or your own module, in virtual time under faults")
@@ -153,11 +152,11 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
       ),
     )
     .action(async (protocol: string, flags) =>
-      ended(await (await import("./simulate.ts")).simulate(protocol, flags, terminal)),
+      onEnd(await (await import("./simulate.ts")).simulate(protocol, flags, terminal)),
     );
 }
 
-function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
+function addReplay(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("replay <run>")
     .description("replay a run exactly, and print its trace")
@@ -179,10 +178,10 @@ function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
         "Status 0: all invariants hold. 1: one was violated. 2: invalid usage.",
       ),
     )
-    .action(async (run: string, flags) => ended(await (await import("./replay.ts")).replay(run, flags, terminal)));
+    .action(async (run: string, flags) => onEnd(await (await import("./replay.ts")).replay(run, flags, terminal)));
 }
 
-function addExam(root: Command, terminal: Terminal, ended: Ended): void {
+function addExam(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("exam <protocol>")
     .description("mutation testing: plant each known bug, and check that the lab finds it")
@@ -202,12 +201,8 @@ function addExam(root: Command, terminal: Terminal, ended: Ended): void {
       ),
     )
     .action(async (protocol: string, flags) =>
-      ended(await (await import("./exam.ts")).exam(protocol, flags, terminal)),
+      onEnd(await (await import("./exam.ts")).exam(protocol, flags, terminal)),
     );
-}
-
-function examples(...lines: readonly string[]): string {
-  return `\nExamples:\n${lines.map((line) => `  ${line}`.trimEnd()).join("\n")}`;
 }
 
 function natural(text: string): number {
@@ -218,8 +213,4 @@ function natural(text: string): number {
 /** Parses one cluster size, or a comma-separated list of sizes. */
 function sizes(text: string): number | readonly number[] {
   return text.includes(",") ? text.split(",").map(natural) : natural(text);
-}
-
-function collect(text: string, before: readonly string[]): readonly string[] {
-  return [...before, text];
 }

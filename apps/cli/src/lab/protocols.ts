@@ -15,13 +15,9 @@ import {
   subjectOf,
 } from "@quorate/lab";
 
-import { CliError } from "../errors.ts";
+import { usage } from "../errors.ts";
 import { isModule } from "./modules.ts";
 import { loadSubject, subjectNames } from "./subjects.ts";
-
-function usage(reason: string): CliError {
-  return new CliError({ code: "usage", reason });
-}
 
 /** @throws CliError for an unknown protocol. */
 export async function protocolOf(name: string): Promise<Subject> {
@@ -46,7 +42,7 @@ export function settingsFrom(
     if (name === undefined) throw usage(`--set ${each}: it must be name=number`);
     settings[name] = Number(value);
   }
-  understood(() => settingsOf(subject, settings));
+  orUsageError(() => settingsOf(subject, settings));
   return settings;
 }
 
@@ -71,8 +67,8 @@ export function checkBug(subject: Subject, name: string | undefined): void {
  */
 export async function runFrom(given: string): Promise<{ readonly subject: Subject; readonly run: Run }> {
   const text = given.replace(/^https?:[^#]*#(run\/)?/, "");
-  const subject = await protocolOf(understood(() => subjectOf(text)));
-  const run = understood(() => decodeRun(text, subject));
+  const subject = await protocolOf(orUsageError(() => subjectOf(text)));
+  const run = orUsageError(() => decodeRun(text, subject));
   if (run.version !== subject.version) {
     const versions = `the run is of ${subject.name}@${run.version}, this is ${subject.name}@${subject.version}`;
     throw usage(`${versions}: a replay would give a different result`);
@@ -81,7 +77,7 @@ export async function runFrom(given: string): Promise<{ readonly subject: Subjec
 }
 
 /** Calls `read`, and converts a RunError into a usage error. */
-export function understood<T>(read: () => T): T {
+export function orUsageError<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

@@ -16,7 +16,7 @@ import {
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { writeDiagram } from "./diagram.ts";
-import { findingText, replayCommand, runFrom, understood } from "./protocols.ts";
+import { findingText, replayCommand, runFrom, orUsageError } from "./protocols.ts";
 import { isTraceFile, readTrace } from "./traces.ts";
 
 export interface ReplayFlags {
@@ -37,7 +37,7 @@ export async function replay(text: string, flags: ReplayFlags, terminal: Termina
   const isTraced = flags.quiet !== true || flags.svg !== undefined;
   const tracer = isTraced ? new Tracer(subject.format) : undefined;
   const options = tracer === undefined ? {} : { spectator: tracer };
-  const outcome = understood(() => play(subject, run, options));
+  const outcome = orUsageError(() => play(subject, run, options));
   const { nodes } = subject.open(run.settings, run.bug);
   writeEvents({ events: tracer?.finish() ?? [], nodes }, flags, terminal);
   terminal.write(flags.json === true ? endJson(subject, run, outcome) : endText(subject, outcome, terminal));
@@ -73,7 +73,7 @@ function writeEvents(
 }
 
 function smallest(subject: Subject, run: Run, flags: ReplayFlags, terminal: Terminal): Run {
-  if (understood(() => play(subject, run)).finding === undefined) return run;
+  if (orUsageError(() => play(subject, run)).finding === undefined) return run;
   const shrunk = shrink(subject, run);
   if (flags.json !== true) {
     const { from, to, replays } = shrunk;

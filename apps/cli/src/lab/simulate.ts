@@ -21,8 +21,8 @@ import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
 import { writeDiagram } from "./diagram.ts";
-import { Fleet, type Shard } from "./fleet.ts";
-import { reportFleet } from "./fleet-report.ts";
+import { ParallelRuns, type Shard } from "./parallel-runs.ts";
+import { reportRuns } from "./runs-report.ts";
 import { isModule } from "./modules.ts";
 import { experiment, isExperiment } from "./experiments.ts";
 import {
@@ -32,7 +32,7 @@ import {
   protocolOf,
   replayCommand,
   settingsFrom,
-  understood,
+  orUsageError,
 } from "./protocols.ts";
 
 export interface SimulateFlags {
@@ -77,8 +77,8 @@ export async function simulate(protocol: string, flags: SimulateFlags, terminal:
   }
   const shard = shardOf(flags.shard);
   const seeds = { first: flags.seed ?? 1, count: flags.seeds ?? SEEDS };
-  const fleet = new Fleet(subject, plan, seeds, shard, flags.jobs);
-  return reportFleet(subject, fleet, flags.json === true, terminal);
+  const runs = new ParallelRuns(subject, plan, seeds, shard, flags.jobs);
+  return reportRuns(subject, runs, flags.json === true, terminal);
 }
 
 /** Runs one seed and prints its result. */
@@ -86,7 +86,7 @@ function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Termina
   const isTraced = flags.trace !== undefined || flags.svg !== undefined;
   const tracer = isTraced ? new Tracer(subject.format) : undefined;
   const options = { history: flags.history !== undefined, ...(tracer === undefined ? {} : { spectator: tracer }) };
-  const outcome = understood(() => play(subject, run, options));
+  const outcome = orUsageError(() => play(subject, run, options));
   if (flags.history !== undefined && isModule(subject.name)) {
     throw new CliError({
       code: "usage",

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isatty } from "node:tty";
 
-import { MARK_DESCRIPTOR, orEmpty } from "./process-table.ts";
+import { TAG_DESCRIPTOR, orEmpty } from "./process-table.ts";
 
 export interface Inherited {
   /** Open files and pipes beyond the standard streams, as after `3>log`. Known only on Linux. */
@@ -21,7 +21,7 @@ const STANDARD = [0, 1, 2];
 
 /** Infers what this process inherited from its parent. Call it before the process opens any files. */
 export function findInherited(): Inherited {
-  const targets = Array.from({ length: MARK_DESCRIPTOR }, (_, descriptor) =>
+  const targets = Array.from({ length: TAG_DESCRIPTOR }, (_, descriptor) =>
     orEmpty(() => fs.readlinkSync(`/proc/self/fd/${descriptor}`)),
   );
   const descriptors = [...targets.keys()].slice(STANDARD.length).filter((descriptor) => {

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import os from "node:os";
 
 import { EXIT } from "../errors.ts";
-import { Descendants, newMark, withMark } from "./descendants.ts";
+import { Descendants, newTag, withTag } from "./descendants.ts";
 import { type Inherited, underNohup } from "./inherited.ts";
 import { startWatchdog } from "./watchdog.ts";
 import { spawnOnWindows } from "./windows.ts";
@@ -35,8 +35,8 @@ const ORPHAN_MS = 5000;
 
 export class Job {
   private readonly options: JobOptions;
-  private readonly mark = newMark();
-  private readonly processes = new Descendants(this.mark);
+  private readonly tag = newTag();
+  private readonly processes = new Descendants(this.tag);
   /** The command's own process, or undefined when it is not running. */
   private child: ChildProcess | undefined;
   private state: "running" | "stopping" | "ended" = "running";
@@ -52,10 +52,10 @@ export class Job {
   async run(command: readonly string[]): Promise<number> {
     const { env, inherited, killMs, leaveBackground, report } = this.options;
     const [file = "", ...args] = inherited.ignoresHangup ? underNohup(command) : command;
-    const watchdog = startWatchdog(this.mark, killMs);
+    const watchdog = startWatchdog(this.tag, killMs);
     let status: number;
     try {
-      this.child = withMark(this.mark, env, inherited.descriptors, (options) =>
+      this.child = withTag(this.tag, env, inherited.descriptors, (options) =>
         process.platform === "win32" ? spawnOnWindows(file, args, options) : spawn(file, args, options),
       );
       watchdog.watch(this.processes.add(this.child));

@@ -13,43 +13,43 @@ export interface ProcessRow {
   readonly identity: string;
   /** Whether the process is in the terminal's foreground group, and so receives Ctrl-C directly. */
   readonly isForeground: boolean;
-  /** Whether the process carries the job's mark, as an environment variable or as an open file. */
-  readonly isMarked: boolean;
+  /** Whether the process carries the job's tag, as an environment variable or as an open file. */
+  readonly isTagged: boolean;
 }
 
 /**
- * File descriptor of the open file that marks a job's processes. It is higher than the descriptors that shell scripts
+ * File descriptor of the open file that tags a job's processes. It is higher than the descriptors that shell scripts
  * use.
  */
-export const MARK_DESCRIPTOR = 19;
+export const TAG_DESCRIPTOR = 19;
 
-export function processTable(mark: string): readonly ProcessRow[] {
+export function processTable(tag: string): readonly ProcessRow[] {
   if (process.platform === "win32") return [];
-  if (!fs.existsSync("/proc/self/stat")) return fromPs(mark);
-  return fs.readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name, mark) : []));
+  if (!fs.existsSync("/proc/self/stat")) return fromPs(tag);
+  return fs.readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name, tag) : []));
 }
 
-function fromProc(pid: string, mark: string): readonly ProcessRow[] {
+function fromProc(pid: string, tag: string): readonly ProcessRow[] {
   const read = (name: string): string => orEmpty(() => fs.readFileSync(`/proc/${pid}/${name}`, "latin1"));
   const stat = read("stat");
   // proc(5): these fields follow the program's name, which can contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const { 0: state, 1: parent, 2: group, 5: foreground, 19: start } = fields;
   if (stat === "" || state === "Z") return [];
-  const file = orEmpty(() => fs.readlinkSync(`/proc/${pid}/fd/${MARK_DESCRIPTOR}`));
-  const isMarked = file.includes(mark) || read("environ").includes(`${mark}=`);
+  const file = orEmpty(() => fs.readlinkSync(`/proc/${pid}/fd/${TAG_DESCRIPTOR}`));
+  const isTagged = file.includes(tag) || read("environ").includes(`${tag}=`);
   return [
     {
       pid: Number(pid),
       parent: Number(parent),
       identity: `${pid}@${start}`,
       isForeground: group === foreground,
-      isMarked,
+      isTagged,
     },
   ];
 }
 
-function fromPs(mark: string): readonly ProcessRow[] {
+function fromPs(tag: string): readonly ProcessRow[] {
   const columns = ["pid", "ppid", "stat", "lstart", "command"].flatMap((name) => ["-o", `${name}=`]);
   const options = { encoding: "latin1", maxBuffer: Infinity, env: { LC_ALL: "C" } } as const;
   // `e` appends the environment to the command.
@@ -60,7 +60,7 @@ function fromPs(mark: string): readonly ProcessRow[] {
     parent: Number(parent),
     identity: `${pid}@${start}`,
     isForeground: state.includes("+"),
-    isMarked: command.includes(`${mark}=`),
+    isTagged: command.includes(`${tag}=`),
   }));
 }
 

@@ -4,10 +4,8 @@ import { type Command, InvalidArgumentError } from "commander";
 
 import { addFile, addProxy } from "../chubby/program.ts";
 import { overClient } from "../cluster/flags.ts";
-import type { ExitStatus } from "../errors.ts";
+import type { OnEnd } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-
-type OnEnd = (status: ExitStatus) => void;
 
 export function addLocks(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addLock(root, terminal, onEnd);
@@ -43,7 +41,7 @@ Examples:
 }
 
 /** Upper limit for durations on the command line: one week, since Node's timers cannot be much longer. */
-const MOST_SECONDS = 604_800;
+const MAX_SECONDS = 604_800;
 
 function addLock(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const lock = root
@@ -67,7 +65,7 @@ Examples:
     .option(
       "--wait <seconds>",
       "exit with status 75 if the lock is not acquired within this time",
-      seconds(1, MOST_SECONDS),
+      seconds(1, MAX_SECONDS),
     )
     .option("--shared", "take the lock in shared mode, together with other shared holders")
     .action(async (name, command, flags) =>
@@ -91,8 +89,8 @@ Examples:
   ).action(async (sequencer, flags) => onEnd(await (await load()).check(sequencer, flags, terminal)));
   addProxy(lock, terminal, onEnd);
   lock
-    .command("end-job <mark> <killMs> <root>", { hidden: true })
-    .action(async (mark, killMs, first) => (await import("./watchdog.ts")).endJob(mark, Number(killMs), first));
+    .command("end-job <tag> <killMs> <root>", { hidden: true })
+    .action(async (tag, killMs, first) => (await import("./watchdog.ts")).endJob(tag, Number(killMs), first));
 }
 
 function overAnyService(command: Command): Command {
@@ -108,7 +106,7 @@ function holding(command: Command): Command {
     .option(
       "--ttl <seconds>",
       "lease time: the lock is lost after this long without contact with the cluster (default: 10)",
-      seconds(2, MOST_SECONDS),
+      seconds(2, MAX_SECONDS),
     )
     .option(
       "--delay <seconds>",

@@ -33,8 +33,8 @@ exec "$@" "$root"`;
  * Starts the watchdog. It does nothing on systems without `/bin/sh`.
  * @param killMs - Time from SIGTERM to SIGKILL.
  */
-export function startWatchdog(mark: string, killMs: number): Watchdog {
-  const end = [process.execPath, builtFile("quorate.js"), "lock", "end-job", mark, String(killMs)];
+export function startWatchdog(tag: string, killMs: number): Watchdog {
+  const end = [process.execPath, builtFile("quorate.js"), "lock", "end-job", tag, String(killMs)];
   // Detach the watchdog into its own process group, so that signals to our group do not kill it.
   const shell = spawn("/bin/sh", ["-c", SCRIPT, "quorate-watchdog", ...end], {
     stdio: ["pipe", "ignore", "ignore"],
@@ -48,8 +48,8 @@ export function startWatchdog(mark: string, killMs: number): Watchdog {
   };
 }
 
-export async function endJob(mark: string, killMs: number, root: string): Promise<void> {
-  const processes = new Descendants(mark, root);
+export async function endJob(tag: string, killMs: number, root: string): Promise<void> {
+  const processes = new Descendants(tag, root);
   processes.signal("SIGTERM");
   processes.killAfter(killMs);
   await processes.ended();

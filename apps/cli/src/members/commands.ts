@@ -73,12 +73,12 @@ export async function remove(name: string, flags: RemoveFlags, terminal: Termina
   return print(flags, terminal, members, [
     dryRun ? `${name} can be removed: the others have a quorum` : `${name} was removed; the members are ${others}`,
     `Removal is permanent: neither the name nor the data of ${name} can be used again.`,
-    ...(seen === undefined ? [] : lossesWithout(name, seen)),
+    ...(seen === undefined ? [] : describeToleranceWithout(name, seen)),
   ]);
 }
 
 /** Says how many more failures the cluster can tolerate without a member. */
-function lossesWithout(name: string, { groups }: Survey): readonly string[] {
+function describeToleranceWithout(name: string, { groups }: Survey): readonly string[] {
   const margins = groups.flatMap(({ voters, able }) => {
     const [left, running] = [voters, able].map((all) => all.filter((each) => each !== name).length);
     return voters.includes(name) ? [Math.max(0, running! - Math.floor(left! / 2) - 1)] : [];

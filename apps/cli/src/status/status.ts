@@ -194,24 +194,24 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
     reason === undefined ? [] : [`${name} at ${endpoint}: ${reason}`],
   );
   const split = splitOf(seen);
-  const verdicts =
+  const summaries =
     split === undefined
-      ? seen.groups.map((group) => verdict(group, alarmsOf(seen, group.name), paint))
+      ? seen.groups.map((group) => groupSummary(group, alarmsOf(seen, group.name), paint))
       : [paint("red", split)];
-  verdicts.push(...sizeLines(seen), ...snapshotsOf(seen));
+  summaries.push(...sizeLines(seen), ...snapshotsOf(seen));
   const chain = chainOf(seen);
-  if (chain !== undefined) verdicts.push(chainVerdict(chain, paint), ...validatorLinks(seen, paint));
+  if (chain !== undefined) summaries.push(chainSummary(chain, paint), ...validatorLinks(seen, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
-  verdicts.push(
+  summaries.push(
     ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map((line) =>
       paint("yellow", line),
     ),
   );
   const warnings = [...brokenLinks(seen).map(describeLink), ...shortagesOf(seen)];
   warnings.push(...newChainNodes(seen));
-  verdicts.push(...warnings.map((line) => paint("yellow", line)));
-  verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
-  return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
+  summaries.push(...warnings.map((line) => paint("yellow", line)));
+  summaries.push(...failuresOf(seen).map((line) => paint("red", line)));
+  return `${table(columns, rows, paint)}\n${[...silent, ...summaries].join("\n")}\n`;
 }
 
 /**
@@ -278,7 +278,7 @@ function healthOf({ healthy, reason, failures }: NodeReport, group: GroupReport 
   return { text: "ok", colour: "green" };
 }
 
-function chainVerdict({ height, age, overdue, isUnserved }: Chain, paint: Terminal["paint"]): string {
+function chainSummary({ height, age, overdue, isUnserved }: Chain, paint: Terminal["paint"]): string {
   const block = `the newest block is ${height}`;
   if (overdue > STALLED_SECONDS) return paint("red", `ethereum has stopped: ${block}, ${duration(age * 1000)} old`);
   return isUnserved ? paint("red", `ethereum is not served: ${block}`) : paint("green", `ethereum works: ${block}`);
@@ -303,7 +303,11 @@ function commitOf({ nodes }: Survey, name: string): number {
   return Math.max(...groups.filter((each) => each.name === name).map((each) => each.commitIndex));
 }
 
-function verdict(group: GroupSurvey, alarms: ReadonlyMap<string, readonly string[]>, paint: Terminal["paint"]): string {
+function groupSummary(
+  group: GroupSurvey,
+  alarms: ReadonlyMap<string, readonly string[]>,
+  paint: Terminal["paint"],
+): string {
   const { name, leader, term, voters, able, quorum, spare } = group;
   const of = `${able.length} of ${counted(voters.length, "voter")}`;
   if (!quorum) {

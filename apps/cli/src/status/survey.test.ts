@@ -78,7 +78,7 @@ test("a voter counts for each group that it serves, whatever is wrong with its o
   assert.deepEqual(groupsOf([...nodes, answered("n3", { reason: "its disk hangs" })])[0]?.able, ["n1", "n2"]);
 });
 
-test("of two leaders, the one with the newer term counts", () => {
+test("if two nodes claim to lead, the one with the higher term is shown as the leader", () => {
   const newer = answered("n2", { role: "leader", term: 4, leader: "n2" });
   const [group] = groupsOf([leader, newer, answered("n3", { term: 4, leader: "n2" })]);
   assert.deepEqual([group?.leader, group?.able], ["n2", ["n2", "n3"]]);
@@ -131,7 +131,7 @@ test("a group with an alarm rejects writes, and keeps its quorum", () => {
   assert.equal(works(seen), false);
 });
 
-test("a chain does not work at an independent node that has no state of it", () => {
+test("a chain is reported as not working at an independent node that lacks its state", () => {
   const stats = { ethereum: { height: 0, secondsSinceBlock: 2, secondsOverdue: 0 } };
   const nodes = [answered("n1", {}, { groups: [], stats, independence: "--peers", healthy: false })];
   assert.match(statusText({ nodes, groups: [] }, painter(false)), /^ethereum is not served: the newest block is 0$/m);

@@ -59,12 +59,12 @@ const TIMEOUT_MS = 1500;
  */
 export async function survey({ endpoints, given, tls }: Endpoints): Promise<Survey> {
   const options = { timeoutMs: TIMEOUT_MS, tls };
-  let seeds = await fetchAll(endpoints, options);
+  let answers = await fetchAll(endpoints, options);
   // Without any answer, nobody can say who is running.
-  if (seeds.every(({ result }) => result.type === "noAnswer"))
-    seeds = await fetchAll(endpoints, { tls, timeoutMs: PATIENT_MS });
-  const reports = seeds.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
-  if (reports.length === 0) throw unreachable(seeds);
+  if (answers.every(({ result }) => result.type === "noAnswer"))
+    answers = await fetchAll(endpoints, { tls, timeoutMs: PATIENT_MS });
+  const reports = answers.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
+  if (reports.length === 0) throw unreachable(answers);
   // Sort the reports by their number of committed entries. The most up-to-date node then comes last, so the addresses
   // that it lists win in the map.
   const members = new Map(
@@ -75,20 +75,20 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
   const listed = Array.from(members, ([name, http]) => ({ name, http }));
-  const relay = seeds.find(mustRelay)?.endpoint;
+  const relay = answers.find(mustRelay)?.endpoint;
   const more = await (relay === undefined ? fetchStatuses(listed, reports, options) : fetchMembers(relay, options));
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
     const report = answered.get(name) ?? (result?.type === "report" ? result.report : undefined);
     // A peer port serves no operations, so keep the address at which the node has answered us.
-    const seed = seeds.find((each) => each.result.type === "report" && each.result.report.name === name);
+    const seed = answers.find((each) => each.result.type === "report" && each.result.report.name === name);
     if (report?.name === name)
       nodes.push({ name, endpoint: relay === undefined ? http : (seed?.endpoint ?? http), report });
     else nodes.push({ name, endpoint: http, reason: reasonOf(result) });
   }
   // Endpoints from the command line are shown even if they do not answer.
-  for (const { endpoint, result } of seeds) {
+  for (const { endpoint, result } of answers) {
     const isShown = result.type === "report" || nodes.some((node) => node.endpoint === endpoint);
     if (given && !isShown) nodes.push({ name: "?", endpoint, reason: reasonOf(result) });
   }
@@ -126,9 +126,9 @@ function fetchAll(endpoints: readonly string[], options: RequestOptions): Promis
   return Promise.all(endpoints.map(async (endpoint) => ({ endpoint, result: await fetchStatus(endpoint, options) })));
 }
 
-function unreachable(seeds: readonly Asked[]): CliError {
-  const endpoints = seeds.map(({ endpoint }) => endpoint);
-  const failures = seeds.flatMap(({ result }) => (result.type === "noAnswer" ? [result] : []));
+function unreachable(answers: readonly Asked[]): CliError {
+  const endpoints = answers.map(({ endpoint }) => endpoint);
+  const failures = answers.flatMap(({ result }) => (result.type === "noAnswer" ? [result] : []));
   // Prefer the error from a running node, because it says more than the error from a node that is down.
   const { reason, absent } = failures.find((each) => !each.absent) ?? failures[0]!;
   return new CliError({ code: "unreachable", endpoints, reason, absent });

@@ -12,7 +12,7 @@ import { until } from "@quorate/testkit/wait";
 import {
   checkFounders,
   checkMajority,
-  continuedFounders,
+  foundersAfterRecovery,
   foundersIn,
   isRemoved,
   joinedNodes,
@@ -49,10 +49,10 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
   fs.mkdirSync(path.join(dataDir, "n1"));
   fs.writeFileSync(path.join(dataDir, "n1.log"), "");
   assert.deepEqual(await joinedNodes(dataDir), [{ name: "n4", portBase: 7560 }]);
-  assert.equal(continuedFounders(dataDir, ["n1", "n4"]), undefined);
+  assert.equal(foundersAfterRecovery(dataDir, ["n1", "n4"]), undefined);
   const recovered = { clusterToken: "recovered", founders: [founder.name], members: [founder] };
   saveCluster(path.join(dataDir, "n1"), { ...recovered, services: [], consensus: new Map() });
-  assert.deepEqual(continuedFounders(dataDir, ["n1", "n2"]), ["n1"]);
+  assert.deepEqual(foundersAfterRecovery(dataDir, ["n1", "n2"]), ["n1"]);
 
   const path4 = path.join(dataDir, "n4");
   const directory = await DataDirectory.open({ path: path4, clusterToken: "c", nodeId: "n4" });

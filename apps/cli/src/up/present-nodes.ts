@@ -11,15 +11,15 @@ import { PEER, readAdmissionState, readSavedCluster, ServerError } from "@quorat
 import { DataDirectory } from "@quorate/storage";
 
 /** Name of a marker file in the directory of a node that was removed from the cluster. That node can never rejoin. */
-const MARK = "removed";
+const MARKER = "removed";
 
 export function isRemoved(dataDir: string, node: string): boolean {
-  return fs.existsSync(path.join(dataDir, node, MARK));
+  return fs.existsSync(path.join(dataDir, node, MARKER));
 }
 
 export function markRemoved(dataDir: string, node: string): void {
   const text = "The cluster has removed this node, so quorate up does not start it.\n";
-  fs.writeFileSync(path.join(dataDir, node, MARK), text);
+  fs.writeFileSync(path.join(dataDir, node, MARKER), text);
 }
 
 export interface JoinedNode {
@@ -48,7 +48,7 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
  * undefined. Only these members may be started. Any other node in `dataDir` still belongs to the old cluster, and would
  * bring it back.
  */
-export function continuedFounders(dataDir: string, names: readonly string[]): readonly string[] | undefined {
+export function foundersAfterRecovery(dataDir: string, names: readonly string[]): readonly string[] | undefined {
   for (const name of names) {
     const founders = readSavedCluster(path.join(dataDir, name))?.founders;
     if (founders?.includes(name) === true) return founders;

@@ -29,7 +29,7 @@ import { jsonPrinter, textPrinter } from "./events.ts";
 import {
   checkFounders,
   checkMajority,
-  continuedFounders,
+  foundersAfterRecovery,
   foundersIn,
   isRemoved,
   joinedNodes,
@@ -48,7 +48,7 @@ export interface UpFlags {
 
 const HOST = "127.0.0.1";
 const DATA_DIR = ".quorate";
-const USUAL_NODES = 3;
+const DEFAULT_NODES = 3;
 /**
  * Signals within this time count as one, because npm forwards a Ctrl-C that the terminal has already sent us
  * (npm/cli#5021).
@@ -120,9 +120,9 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const resolved = resolveSettings(nodeTable, sources, { name: "n1", dataDir: DATA_DIR });
   checkTimes(resolved);
   const { portBase, certFile, trustedCaFile, services } = resolved.values;
-  const isAlone = servicesForOneNode(services, sources).length > 0 && !isLocalChain(services, sources, USUAL_NODES);
+  const isAlone = servicesForOneNode(services, sources).length > 0 && !isLocalChain(services, sources, DEFAULT_NODES);
   const given = flags.nodes ?? process.env["QUORATE_NODES"];
-  const count = nodeCount(given, isAlone ? 1 : USUAL_NODES, needMajority(services));
+  const count = nodeCount(given, isAlone ? 1 : DEFAULT_NODES, needMajority(services));
   const isChain = isLocalChain(services, sources, count);
   const independence = isChain ? undefined : independenceOf(services, sources);
   if (independence !== undefined) {
@@ -178,7 +178,7 @@ async function clusterPlans(
 ): Promise<readonly NodePlan[]> {
   fs.mkdirSync(dataDir, { recursive: true });
   const names = members.map(({ name }) => name);
-  const continued = continuedFounders(dataDir, names);
+  const continued = foundersAfterRecovery(dataDir, names);
   const joined = await joinedNodes(dataDir);
   if (continued === undefined && foundersIn(dataDir) === undefined) markFounder(path.join(dataDir, "n1"));
   else if (continued === undefined) {

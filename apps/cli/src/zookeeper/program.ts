@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 
+import { collect } from "../cluster/flags.ts";
 import { addDefault } from "../default-command.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
@@ -25,7 +26,7 @@ Examples:
     );
   addDefault(zookeeper, "serve <config>")
     .description("run one server in the foreground; its number is in the file myid in dataDir")
-    .option("-D <property>", PROPERTY, gather, [])
+    .option("-D <property>", PROPERTY, collect, [])
     .action(async (config: string, { D }: { D: readonly string[] }) =>
       onEnd(await (await load()).serve(config, D, terminal)),
     );
@@ -33,7 +34,7 @@ Examples:
     .command("rehearse <config> [copy]")
     .description("try to convert a ZooKeeper server's files, or a copy of its dataDir, without changing them")
     .option("--log-dir <directory>", "the copy of the server's dataLogDir, if it has one")
-    .option("-D <property>", PROPERTY, gather, [])
+    .option("-D <property>", PROPERTY, collect, [])
     .action(async (config: string, copy: string | undefined, flags) =>
       onEnd(await (await load()).rehearseConversion(config, copy, flags, terminal)),
     );
@@ -57,8 +58,4 @@ function overAdmin(command: Command): Command {
   return command
     .option("--admin <url>", "address of a server's AdminServer", "http://127.0.0.1:8080")
     .requiredOption("--auth <credentials>", "the administrator, as super:PASSWORD");
-}
-
-function gather(value: string, before: readonly string[]): readonly string[] {
-  return [...before, value];
 }

@@ -54,7 +54,7 @@ const WATCH_MS = 500;
 const REMEDY = "delete it and start again while the other servers run";
 
 /** Signals that this server has fetched a later state of ZooKeeper's data than its own, and should begin with that. */
-class Overtaken extends Error {
+class LaterStateFound extends Error {
   readonly fetched: FetchedTree;
 
   constructor(fetched: FetchedTree) {
@@ -100,21 +100,21 @@ export class ZooKeeperProcess {
     for (const note of config.notes) terminal.warn(`${config.file}: ${note}`);
     for (const file of mendConverted(config)) terminal.warn(`quorate: ${file} was damaged, and has been written again`);
     for (; !signal.aborted; await pause(REJOIN_MS, { signal })) {
-      const place = await this.withData(await this.readPlace());
+      const place = await this.withData(await this.readPlacement());
       try {
         return await this.runAt(place);
       } catch (error) {
         if (error instanceof ListenError && ++this.failedBinds < config.bindAttempts) {
           terminal.warn(`quorate: ${error.message}; the server tries again`);
           await pause(BIND_MS - REJOIN_MS, { signal });
-        } else if (error instanceof Overtaken) await this.adopt(place, error);
+        } else if (error instanceof LaterStateFound) await this.adopt(place, error);
         else await this.leave(place, error);
       }
     }
   }
 
   /** Combines `zoo.cfg` with what the node's directory says about the server. */
-  private async readPlace(): Promise<ServerPlacement> {
+  private async readPlacement(): Promise<ServerPlacement> {
     const { config, nextName } = this;
     const dataDir = nodeDirectory(config);
     const saved = readSavedCluster(dataDir, REMEDY);
@@ -151,7 +151,7 @@ export class ZooKeeperProcess {
     return place;
   }
 
-  private async adopt(place: ServerPlacement, { message, fetched }: Overtaken): Promise<void> {
+  private async adopt(place: ServerPlacement, { message, fetched }: LaterStateFound): Promise<void> {
     const isAdopted = await adoptTree(this.config, place, fetched);
     this.report(
       `${message}, ${isAdopted ? "and this server has copied it" : "but this server must choose again, because one of the two has changed meanwhile"}`,
@@ -224,7 +224,7 @@ export class ZooKeeperProcess {
       const fetched = await fetchLaterTree(this.config, place, signal).catch((error: unknown) => {
         if (!hasEnded()) this.report(`a later state of ZooKeeper's data cannot be copied yet: ${reasonOf(error)}`);
       });
-      if (fetched !== undefined && !hasEnded()) return onFatal(new Overtaken(fetched));
+      if (fetched !== undefined && !hasEnded()) return onFatal(new LaterStateFound(fetched));
     }
   }
 

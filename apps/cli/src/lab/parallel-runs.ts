@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 
 import { type SeedPlan, type Subject, Tally } from "@quorate/lab";
 
-import type { Failure, Progress, Task } from "./fleet-worker.ts";
+import type { Failure, Progress, Task } from "./runs-worker.ts";
 
 export interface Shard {
   /** Which of the `count` shards to run, counting from 1. */
@@ -29,7 +29,7 @@ export interface Seeds {
   readonly count: number;
 }
 
-export class Fleet {
+export class ParallelRuns {
   readonly tally: Tally = new Tally();
   readonly failures: Failure[] = [];
   failed = 0;
@@ -60,7 +60,7 @@ export class Fleet {
   }
 
   private work(task: Task, onProgress: () => void): Promise<void> {
-    const worker = new Worker(builtFile("fleet-worker.js"), { workerData: task });
+    const worker = new Worker(builtFile("runs-worker.js"), { workerData: task });
     worker.on("message", ({ runs, steps, ms, asked, served, marks, failures }: Progress) => {
       this.tally.add({ steps, atMs: ms, asked, served, marks });
       this.tally.runs += runs - 1;

@@ -1,4 +1,4 @@
-/** Simulates many seeds in parallel (a "fleet") and reports the results. */
+/** Simulates many seeds in parallel and reports the results. */
 
 import type { Subject } from "@quorate/lab";
 
@@ -6,32 +6,32 @@ import { EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
-import type { Fleet } from "./fleet.ts";
+import type { ParallelRuns } from "./parallel-runs.ts";
 import { LAB_HINT } from "./protocols.ts";
 
 const CLEAR_LINE = "\r\u001B[K";
 const BAR = 30;
 const SHOWN_FAILURES = 10;
 
-/** Simulates all of the fleet's seeds while showing progress, then prints the report. */
-export async function reportFleet(
+/** Simulates all seeds while showing progress, then prints the report. */
+export async function reportRuns(
   subject: Subject,
-  fleet: Fleet,
+  runs: ParallelRuns,
   json: boolean,
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const started = performance.now();
   const live = terminal.interactive && !json;
-  await fleet.run(() => {
-    if (live) terminal.write(CLEAR_LINE + progressLine(fleet, performance.now() - started));
+  await runs.run(() => {
+    if (live) terminal.write(CLEAR_LINE + progressLine(runs, performance.now() - started));
   });
   const wallMs = performance.now() - started;
   if (live) terminal.write(CLEAR_LINE);
-  terminal.write(json ? reportJson(subject, fleet, wallMs) : reportText(subject, fleet, wallMs, terminal));
-  return fleet.failed === 0 ? EXIT.fine : EXIT.failed;
+  terminal.write(json ? reportJson(subject, runs, wallMs) : reportText(subject, runs, wallMs, terminal));
+  return runs.failed === 0 ? EXIT.fine : EXIT.failed;
 }
 
-function progressLine({ tally, total, failed }: Fleet, ms: number): string {
+function progressLine({ tally, total, failed }: ParallelRuns, ms: number): string {
   const done = Math.floor((BAR * tally.runs) / Math.max(1, total));
   const bar = "#".repeat(done) + ".".repeat(BAR - done);
   const left = tally.runs === 0 ? "" : `, ${duration((ms * (total - tally.runs)) / tally.runs)} left`;
@@ -46,8 +46,8 @@ function thousands(value: number): string {
   return String(value).replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }
 
-function reportJson(subject: Subject, fleet: Fleet, wallMs: number): string {
-  const { tally, failures, failed, jobs } = fleet;
+function reportJson(subject: Subject, runs: ParallelRuns, wallMs: number): string {
+  const { tally, failures, failed, jobs } = runs;
   const lines: object[] = failures.map(({ seed, run, finding }) => ({ event: "failure", seed, run, finding }));
   lines.push({
     event: "summary",
@@ -66,8 +66,8 @@ function reportJson(subject: Subject, fleet: Fleet, wallMs: number): string {
   return lines.map((line) => `${JSON.stringify(line)}\n`).join("");
 }
 
-function reportText(subject: Subject, fleet: Fleet, wallMs: number, { paint }: Terminal): string {
-  const { tally, failed, failures, jobs } = fleet;
+function reportText(subject: Subject, runs: ParallelRuns, wallMs: number, { paint }: Terminal): string {
+  const { tally, failed, failures, jobs } = runs;
   const marks = subject.marks.map(({ name, text }): readonly Cell[] => {
     const count = tally.marks.get(name) ?? 0;
     return [count === 0 ? { text: "never", colour: "yellow" } : thousands(count), name, text];

@@ -63,4 +63,4 @@ async function work({ protocol, plan, first, step, last }: Task): Promise<void> 
   report();
 }
 
-void work(workerData as Task); // `Fleet` passes a `Task` as the worker's data.
+void work(workerData as Task); // `ParallelRuns` passes a `Task` as the worker's data.
