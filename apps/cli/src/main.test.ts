@@ -14,6 +14,22 @@ test("--help and --version exit with status 0, and every command's help has exam
   }
 });
 
+test("--help lists every command under a task, beginning with those for a newcomer", async () => {
+  const { stdout } = await ask("--help");
+  const sections = stdout.split("\n\n").filter((section) => /^(?!Options:|Examples:).*:\n/.test(section));
+  const outline = sections.map((section) => section.match(/^\S.*|(?<=^ {2})\S+/gm)?.join(" "));
+  assert.deepEqual(outline, [
+    "Get started: up status kv",
+    "Use locks, jobs and data: lock elect jobs file documents tx chain schema",
+    "Deploy a cluster: serve init certs",
+    "Operate a cluster: doctor members consensus",
+    "Back up and recover: backup restore recover resume",
+    "Replace etcd, ZooKeeper or Serf: etcd zookeeper agent",
+    "Study and test protocols: lab compare simulate replay exam check judge",
+    "Get help: completion help",
+  ]);
+});
+
 test("invalid usage gives status 2 and one line with a suggestion", async () => {
   const wrong = async (...argv: string[]): Promise<string> => {
     const { status, stdout: out, stderr: err } = await ask(...argv);
@@ -76,7 +92,7 @@ test("a rejected request gives one line without a stack, and status 2 if a setti
   assert.match(await refused(...nowhere), /--address is "nowhere", but must be HOST:PORT with the/);
 });
 
-test("the command exits with these statuses", async () => {
+test("the process exits with status 2 for invalid usage, and with 1 for contradictory settings", async () => {
   const usage = await run(["nonsense"]);
   assert.deepEqual([usage.status, usage.stdout], [2, ""]);
 

@@ -10,23 +10,33 @@ import { addAgentFlags } from "./agent/command.ts";
 import { addBackup } from "./backup/program.ts";
 import { addCerts } from "./certs/program.ts";
 import { addChain } from "./chain/program.ts";
-import { overClient, overHttp } from "./cluster/flags.ts";
+import { examples, overClient, overHttp } from "./cluster/flags.ts";
 import { addDefault } from "./default-command.ts";
 import { addDocuments } from "./documents/program.ts";
-import type { ExitStatus } from "./errors.ts";
+import type { OnEnd } from "./errors.ts";
 import { addLab } from "./lab/program.ts";
 import { addLocks } from "./locks/program.ts";
 import type { Terminal } from "./terminal/terminal.ts";
 import { addTx } from "./tx/program.ts";
 import { addZooKeeper } from "./zookeeper/program.ts";
 
-type OnEnd = (status: ExitStatus) => void;
+/** All commands under the headings of `quorate --help`, in its order: what a newcomer needs comes first. */
+const TASKS: readonly (readonly [heading: string, adders: readonly (typeof addUp)[]])[] = [
+  ["Get started:", [addUp, addStatus, addKv]],
+  ["Use locks, jobs and data:", [addLocks, addDocuments, addTx, addChain, addSchema]],
+  ["Deploy a cluster:", [addServe, addInit, addCerts]],
+  ["Operate a cluster:", [addDoctor, addMembers, addConsensus]],
+  ["Back up and recover:", [addBackup]],
+  ["Replace etcd, ZooKeeper or Serf:", [addEtcd, addZooKeeper, addAgent]],
+  ["Study and test protocols:", [addLab]],
+  ["Get help:", [addCompletion]],
+];
 
 /**
  * Frequently used commands. When one of them runs, the other commands are not registered with the parser, because
  * registering all of them takes ten milliseconds.
  */
-const ALONE: ReadonlyMap<string | undefined, typeof addUp> = new Map([
+const FREQUENT_COMMANDS: ReadonlyMap<string | undefined, typeof addUp> = new Map([
   ["up", addUp],
   ["serve", addServe],
   ["etcd", addEtcd],
@@ -54,33 +64,22 @@ export function program(name: string | undefined, terminal: Terminal, onEnd: OnE
       outputError: () => {},
     })
     .exitOverride();
-  const add = ALONE.get(name) ?? addAll;
+  const add = FREQUENT_COMMANDS.get(name) ?? addAll;
   add(root, terminal, onEnd);
   return root;
 }
 
 function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  addUp(root, terminal, onEnd);
-  addInit(root, terminal, onEnd);
-  addServe(root, terminal, onEnd);
-  addAgent(root, terminal, onEnd);
-  addEtcd(root, terminal, onEnd);
-  addZooKeeper(root, terminal, onEnd);
-  addStatus(root, terminal, onEnd);
-  addDoctor(root, terminal, onEnd);
-  addMembers(root, terminal, onEnd);
-  addConsensus(root, terminal, onEnd);
-  addBackup(root, terminal, onEnd);
-  addCerts(root, terminal, onEnd);
-  addKv(root, terminal, onEnd);
-  addLocks(root, terminal, onEnd);
-  addSchema(root, terminal, onEnd);
-  addTx(root, terminal, onEnd);
-  addChain(root, terminal, onEnd);
-  addDocuments(root, terminal, onEnd);
-  addLab(root, terminal, onEnd);
-  addCompletion(root, terminal);
-  root.addHelpText("after", examples("quorate up", "quorate status", "quorate kv put greeting hello"));
+  for (const [heading, adders] of TASKS) {
+    root.commandsGroup(heading);
+    for (const add of adders) add(root, terminal, onEnd);
+  }
+  // The root needs a help command of its own for the last heading, because the subcommands share the first one.
+  root
+    .helpCommand("help [command]", "show a command's arguments, options and examples")
+    // List only the names, because the arguments would leave too little room for the descriptions.
+    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .addHelpText("after", examples("quorate up", "quorate status", "quorate kv put greeting hello", "quorate help kv"));
 }
 
 function addEtcd(root: Command, terminal: Terminal, onEnd: OnEnd): void {
@@ -322,10 +321,6 @@ function addCompletion(root: Command, terminal: Terminal): void {
     .action(async (shell: string) => {
       terminal.write((await import("./completion.ts")).completion(shell, root));
     });
-}
-
-function examples(...lines: readonly string[]): string {
-  return `\nExamples:\n${lines.map((line) => `  ${line}`).join("\n")}`;
 }
 
 function natural(text: string): number {
