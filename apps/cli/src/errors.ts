@@ -1,10 +1,10 @@
 /** The errors that commands report, and their exit statuses. */
 
 /**
- * The command's exit statuses. `bug` is an internal error, and `passing` is a temporary failure that is worth a retry.
+ * The command's exit statuses. `bug` is an internal error, and `transient` is a temporary failure that is worth a retry.
  * `noProgram` and `lockLost` mean that a program run under a lock could not be started, or lost its lock.
  */
-export const EXIT = { fine: 0, failed: 1, usage: 2, noProgram: 69, bug: 70, passing: 75, lockLost: 76 } as const;
+export const EXIT = { fine: 0, failed: 1, usage: 2, noProgram: 69, bug: 70, transient: 75, lockLost: 76 } as const;
 
 export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 
@@ -24,7 +24,7 @@ export type CliFault =
   /** A server rejected the request. */
   | { readonly code: "refused"; readonly endpoint: string; readonly reason: string }
   /** A temporary failure, such as a full disk or a busy lock. */
-  | { readonly code: "passing"; readonly reason: string }
+  | { readonly code: "transient"; readonly reason: string }
   /** The command has already printed why it failed. */
   | { readonly code: "reported" };
 
@@ -40,7 +40,7 @@ export class CliError extends Error {
 
   get status(): ExitStatus {
     const { code } = this.fault;
-    return code === "usage" || code === "passing" ? EXIT[code] : EXIT.failed;
+    return code === "usage" || code === "transient" ? EXIT[code] : EXIT.failed;
   }
 }
 
@@ -57,7 +57,7 @@ function describe(fault: CliFault): string {
       return `${fault.endpoint}: ${fault.reason}`;
     case "reported":
       return "";
-    case "passing":
+    case "transient":
     case "usage":
       return fault.reason;
   }

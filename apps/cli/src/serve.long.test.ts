@@ -178,7 +178,7 @@ test("each port can be set, and the error names one that is in use", async (t) =
     return run(argumentsFor(dir, flag, `${port}`, "--log-level", "silent"));
   });
   for (const { status, stderr } of await Promise.all(attempts)) {
-    assert.equal(status, EXIT.passing);
+    assert.equal(status, EXIT.transient);
     assert.match(
       stderr,
       new RegExp(`^quorate: cannot listen on 127.0.0.1:${port}: the port is in use: .*--port-base\n$`),
@@ -204,7 +204,7 @@ test("a node starts again without an answer to --join after its first start fail
   const joining = ["--join", `http://127.0.0.1:${port}`, "--etcd-port", `${port}`];
   const failed = await run([...flags, ...joining]);
   assert.match(failed.stderr, /the port is in use: .*\n$/);
-  assert.equal(failed.status, EXIT.passing);
+  assert.equal(failed.status, EXIT.transient);
   contact.close();
   await new Running(t, [...flags, "--join", `http://127.0.0.1:${port}`]).line((line) => line.startsWith("n2 serves"));
 });

@@ -4,7 +4,13 @@ import { isError } from "@quorate/kernel";
 import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
-import { type CompleteSettings, findPlace, nodeSettings, RunningNode, withoutLostData } from "@quorate/server";
+import {
+  type CompleteSettings,
+  withClusterSettings,
+  nodeSettings,
+  RunningNode,
+  asTransientError,
+} from "@quorate/server";
 import { saveCompileCache } from "@quorate/server/compile-cache";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
@@ -63,7 +69,7 @@ export async function serveWith(
         await runNode(read, parent, terminal, hooks);
         return EXIT.fine;
       } catch (error) {
-        const cause = error instanceof ServerError && error.data.code === "passing" ? error.cause : undefined;
+        const cause = error instanceof ServerError && error.data.code === "transient" ? error.cause : undefined;
         if (!(cause instanceof HostError) || (cause.data.code !== "resumes" && hooks.restarts !== true)) throw error;
         terminal.warn(`quorate: ${reasonOf(error)}`);
       }
@@ -74,7 +80,7 @@ export async function serveWith(
     const isRemoved = error instanceof ServerError && error.data.code === "removed";
     const recoverable = isRecoverable(error);
     await parent.send(isRemoved ? { type: "removed", reason } : { type: "failed", reason, recoverable });
-    throw recoverable ? new CliError({ code: "passing", reason }) : error;
+    throw recoverable ? new CliError({ code: "transient", reason }) : error;
   } finally {
     parent.close();
     // Force the exit after a while, because a leaked handle would keep the process alive with its lock and its ports.
@@ -129,7 +135,7 @@ export async function runNode(
     const stop = new AbortController();
     void ended.then(() => stop.abort());
     const onWait = (reason: string) => terminal.write(`${given.name} is waiting for ${reason}\n`);
-    settings = await findPlace(given, { onWait, signal: stop.signal });
+    settings = await withClusterSettings(given, { onWait, signal: stop.signal });
     // The node was stopped while it was still waiting to start.
     if (settings === undefined) return;
     const { name } = settings;
@@ -163,7 +169,7 @@ export async function runNode(
     throw new ServerError({ code: "node", node: name, reason: text }, reason.error);
   } catch (error) {
     if (isRemoval(error)) throw new ServerError({ code: "removed", reason: error.message });
-    throw settings === undefined ? error : withoutLostData(settings, error);
+    throw settings === undefined ? error : asTransientError(settings, error);
   } finally {
     release();
     clearInterval(watching);
@@ -190,7 +196,7 @@ function isRemoval(error: unknown): error is HostError {
  * data is not.
  */
 export function isRecoverable(error: unknown): boolean {
-  if (error instanceof ServerError && error.data.code === "passing") return true;
+  if (error instanceof ServerError && error.data.code === "transient") return true;
   const cause = error instanceof ServerError ? error.cause : error;
   const isDiskFault = cause instanceof StorageError && ["diskFull", "io"].includes(cause.code);
   // A node that stopped itself because of a bug can be restarted. Its data is intact, and its log has the stack trace.

@@ -54,9 +54,9 @@ function start(
 ): Promise<Addresses> {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0 };
   const settings = nodeSettings({ flags: { ...place, services: "all", logLevel: "fatal", ...flags } });
-  const ofService = new Map(settings.ofService);
-  for (const [name, more] of further) ofService.set(name, { ...ofService.get(name), ...more });
-  const node = new RunningNode({ settings: { ...settings, ofService }, onFatal: assert.ifError });
+  const serviceSettings = new Map(settings.serviceSettings);
+  for (const [name, more] of further) serviceSettings.set(name, { ...serviceSettings.get(name), ...more });
+  const node = new RunningNode({ settings: { ...settings, serviceSettings }, onFatal: assert.ifError });
   atEnd(t, () => node.stop());
   return node.start();
 }

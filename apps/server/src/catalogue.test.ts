@@ -17,7 +17,7 @@ function range(first: number, length: number = 1): readonly number[] {
   return Array.from({ length }, (_, index) => first + index);
 }
 
-test("no state machine takes a command of a later release for one of its own", async () => {
+test("no state machine mistakes a later release's command for one that it knows", async () => {
   for (const service of catalogue.filter(({ engines }) => engines.length > 0)) {
     const machine = (await service.load()).machine!(0)!;
     // A command's type tag is its first byte, or its second byte if the first is a general tag.

@@ -14,7 +14,9 @@ const all = Object.values(listed) as readonly unknown[] as readonly Service[];
 export const catalogue: readonly Service[] = all.toSorted((a, b) => a.groupId - b.groupId);
 
 /** Services that a node runs by default. */
-export const USUAL_SERVICES: readonly string[] = catalogue.filter(({ isDefault }) => isDefault).map(({ name }) => name);
+export const DEFAULT_SERVICES: readonly string[] = catalogue
+  .filter(({ isDefault }) => isDefault)
+  .map(({ name }) => name);
 
 /**
  * Imports the module that implements a service.

@@ -2,11 +2,11 @@ export { checkBackup, type SavedGroup } from "./backup/backup.ts";
 export {
   recover,
   type RecoverOptions,
-  type Remains,
+  type SurvivingData,
   restore,
   type Restored,
   type RestoreOptions,
-} from "./backup/continued-cluster.ts";
+} from "./backup/restore-and-recover.ts";
 export { hasNodeData, refuseIncomplete } from "./backup/directory-swap.ts";
 export { type KnownMember, readKnownMembers } from "./members/known-members.ts";
 export { readSavedCluster, saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
@@ -14,5 +14,5 @@ export { type Addresses, type Leadership, RunningNode, type RunningNodeOptions }
 export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { resolveSettings } from "./settings/resolve.ts";
-export { findPlace, withoutLostData } from "./members/place.ts";
+export { withClusterSettings, asTransientError } from "./members/cluster-settings.ts";
 export { pauseServiceThreads } from "./threads/service-thread.ts";

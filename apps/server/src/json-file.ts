@@ -36,7 +36,7 @@ export class JsonFile<T extends object> {
   }
 
   /** Restores a damaged copy from the other one, and returns the paths of those that it has restored. */
-  mend(dataDir: string): readonly string[] {
+  repair(dataDir: string): readonly string[] {
     return repairSmallFile(path.join(dataDir, this.name), this.parse);
   }
 

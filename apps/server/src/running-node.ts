@@ -24,11 +24,11 @@ import { sharesPeerPort } from "./listeners.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { memberOperations, resumeOperation } from "./members/operations.ts";
-import { adoptSettings, CLUSTER_FILES } from "./members/place.ts";
+import { adoptSettings, CLUSTER_FILES } from "./members/cluster-settings.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { NODE_PORTS, PEER, portIn } from "./ports.ts";
-import { openDoors } from "./settings/exposure.ts";
+import { exposureWarnings } from "./settings/exposure.ts";
 import { refusedChanges } from "./settings/independence.ts";
 import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
@@ -53,7 +53,7 @@ export interface Leadership {
 }
 
 export interface RunningNodeOptions {
-  /** The result of `nodeSettings`. If `join` or `rejoin` is set, pass it through `findPlace` first. */
+  /** The result of `nodeSettings`. If `join` or `rejoin` is set, pass it through `withClusterSettings` first. */
   readonly settings: CompleteSettings;
   /** The file system to store data on. Default: the local disk. */
   readonly disk?: Disk;
@@ -79,7 +79,7 @@ export interface RunningNodeOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-const UPKEEP_MS = 1000;
+const HOUSEKEEPING_MS = 1000;
 /**
  * The lowest threshold for marking the node as slow. Shorter stalls of the event loop or the disk are ignored, because
  * a garbage collection can take this long.
@@ -110,13 +110,17 @@ export class RunningNode {
   private readonly view: ClusterView;
   private readonly http: HttpPorts;
   private hasAllGroups = false;
-  private upkeep: NodeJS.Timeout | undefined;
+  private housekeeping: NodeJS.Timeout | undefined;
 
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
     const { name, cluster } = settings;
     if (settings.membership === "joining") {
-      throw new ServerError({ code: "node", node: name, reason: "has not joined its cluster: call findPlace first" });
+      throw new ServerError({
+        code: "node",
+        node: name,
+        reason: "has not joined its cluster: call withClusterSettings first",
+      });
     }
     this.options = options;
     this.clientTls = settings.clientTls;
@@ -165,7 +169,7 @@ export class RunningNode {
     const { settings, onFatal } = this.options;
     const { dataDir, listeners } = settings;
     const hasListeners = listeners !== undefined;
-    for (const door of openDoors(settings)) this.logger.warn(door);
+    for (const door of exposureWarnings(settings)) this.logger.warn(door);
     try {
       // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
@@ -183,7 +187,7 @@ export class RunningNode {
       for (const definition of this.definitions) await this.supervisor.listen(definition);
       this.announce();
       this.history.start();
-      this.startUpkeep();
+      this.startHousekeeping();
       this.watchGroups();
       this.supervisor.endStart();
       if (this.reporter.phase === "starting") this.reporter.phase = "serving";
@@ -265,9 +269,9 @@ export class RunningNode {
    * Simulates a network partition for tests: drops all messages to and from exactly these nodes. A member is given by its name,
    * and an independent node by the `host:port` under which this node lists it.
    */
-  async separate(nodes: readonly string[]): Promise<void> {
-    if (this.options.settings.independence === undefined) return this.node.separate(new Set(nodes));
-    for (const service of this.services.values()) await service.separate?.(nodes);
+  async partitionFrom(nodes: readonly string[]): Promise<void> {
+    if (this.options.settings.independence === undefined) return this.node.partitionFrom(new Set(nodes));
+    for (const service of this.services.values()) await service.partitionFrom?.(nodes);
   }
 
   /** Makes a service fail as if it had thrown `error`, for tests. */
@@ -284,7 +288,7 @@ export class RunningNode {
     const endMs = performance.now() + totalMs;
     this.reporter.phase = "stopping";
     this.history.stop();
-    clearInterval(this.upkeep);
+    clearInterval(this.housekeeping);
     this.stopping.abort();
     try {
       await this.supervisor.close(graceMs);
@@ -301,7 +305,7 @@ export class RunningNode {
    * Starts the periodic housekeeping, which saves the members' addresses and warns about expiring certificates and
    * scarce resources. It also warns once about mistakes in the node's own address.
    */
-  private startUpkeep(): void {
+  private startHousekeeping(): void {
     const { settings } = this.options;
     if (this.stopping.signal.aborted) return;
     let saved: unknown;
@@ -320,7 +324,7 @@ export class RunningNode {
     this.reporter.certificates.set(settings);
     void addressWarnings(settings).then((all) => all.forEach((text) => this.logger.warn(text)));
     run();
-    this.upkeep = setInterval(run, UPKEEP_MS).unref();
+    this.housekeeping = setInterval(run, HOUSEKEEPING_MS).unref();
   }
 
   /**
@@ -330,7 +334,7 @@ export class RunningNode {
    */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;
-    for (const file of CLUSTER_FILES.flatMap((each) => each.mend(dataDir))) {
+    for (const file of CLUSTER_FILES.flatMap((each) => each.repair(dataDir))) {
       this.logger.warn(`${file} was damaged, and has been written again`);
     }
     saveKept(dataDir, kept);
@@ -423,7 +427,7 @@ export class RunningNode {
         peersUseTls: (settings.hostTls ?? settings.peerTls) !== undefined,
         version: version(),
       },
-      settings.ofService.get(name)!,
+      settings.serviceSettings.get(name)!,
     );
   }
 

@@ -49,7 +49,7 @@ function handle(node: RunningNode, message: ToNode): void {
     case "locate":
       return node.locate(message.member, message.addresses);
     case "separate":
-      return void node.separate(message.members).then(() => send({ type: "done" }), fail);
+      return void node.partitionFrom(message.members).then(() => send({ type: "done" }), fail);
     case "disk":
       disk.state = message.state;
       return send({ type: "done" });

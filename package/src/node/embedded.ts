@@ -7,10 +7,10 @@ import { consoleLog, type Log } from "@quorate/net/log";
 import { createLogger, forwardingLogger, type Logger } from "@quorate/net/logging";
 import {
   type CompleteSettings,
-  findPlace,
+  withClusterSettings,
   RunningNode,
   type RunningNodeOptions,
-  withoutLostData,
+  asTransientError,
 } from "@quorate/server";
 
 import { CALL_MS, fatalReporter, started } from "../open/lifetime.ts";
@@ -105,16 +105,16 @@ export class Embedded {
     const { beforeStart, afterStart, ownServices, compared = [] } = (this.additions = additions);
     const { serverLogger: logger, stopping } = this;
     const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
-    const settings = await findPlace(this.settings, { onWait, signal: stopping.signal });
+    const settings = await withClusterSettings(this.settings, { onWait, signal: stopping.signal });
     if (settings === undefined || stopping.signal.aborted) throw this.closedError("never");
-    const onFatal = (error: unknown): void => void this.fail(publicError(withoutLostData(settings, error)));
+    const onFatal = (error: unknown): void => void this.fail(publicError(asTransientError(settings, error)));
     const node = new RunningNode({ settings: { ...settings, compared }, logger, ownServices, onFatal });
     this.node = node;
     beforeStart?.(node, onFatal);
     try {
       this.addresses = await node.start();
     } catch (error) {
-      throw withoutLostData(settings, error);
+      throw asTransientError(settings, error);
     }
     await afterStart?.();
     this.checkOpen();

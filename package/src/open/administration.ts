@@ -74,7 +74,7 @@ export class Administration {
     });
     const limits = { signal: options.signal, timeoutMs: left() };
     const { basedOn, shortfall } = await waitFor(checked, limits, "no answer from the members");
-    if (shortfall?.isPassing === true) throw new QuorateError("unavailable", shortfall.reason);
+    if (shortfall?.isTransient === true) throw new QuorateError("unavailable", shortfall.reason);
     if (shortfall !== undefined) throw new QuorateError("refused", `nothing was changed: ${shortfall.reason}`);
     await this.send(group.reconfigure(changes, { timeoutMs: left(), basedOn }), options);
   }

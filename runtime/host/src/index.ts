@@ -19,7 +19,7 @@ export {
   type Survivor,
   type SurvivingGroup,
   writeMember,
-} from "./server/founding.ts";
+} from "./server/stopped-node.ts";
 export { type GroupState, type OpenGroupState } from "./core/group/group-state.ts";
 export {
   ClientSession,
@@ -47,7 +47,7 @@ export { memberAddress } from "./core/membership.ts";
 export { type NodeOptions } from "./server/node-options.ts";
 export { Node } from "./server/node.ts";
 export { type ProcessOptions } from "./core/hosted-process.ts";
-export { Channel, type Far } from "./server/thread/channel.ts";
+export { Channel, type Remote } from "./server/thread/channel.ts";
 export { type NodeGroup, type SavedState } from "./core/group/node-group.ts";
 export { type ServiceNode, ThreadNode } from "./server/thread/thread-node.ts";
 export { type ThreadProcesses } from "./server/thread/thread-processes.ts";

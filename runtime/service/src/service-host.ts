@@ -82,7 +82,7 @@ export type ThreadService = Pick<
   | "stats"
   | "stall"
   | "linkProblems"
-  | "separate"
+  | "partitionFrom"
   | "size"
   | "routes"
   | "upgrades"
@@ -149,7 +149,7 @@ export interface PreparedService {
   /** Only for a service with connections of its own to other nodes. Returns why each missing one is down, by node. */
   readonly linkProblems?: () => Readonly<Record<string, string>>;
   /** For tests of such a service: cuts it off from the nodes at exactly these addresses, each a `host:port`. */
-  readonly separate?: (addresses: readonly string[]) => Promise<void> | void;
+  readonly partitionFrom?: (addresses: readonly string[]) => Promise<void> | void;
   /**
    * Returns, for each group, the alarms that make this node reject writes, such as `NOSPACE`. An alarm fails `/health`,
    * but the node still votes and membership changes still work.

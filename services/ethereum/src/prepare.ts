@@ -154,7 +154,7 @@ function networkService(chain: NetworkNode, { listenAt }: ThreadHost, settings: 
     close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
     linkProblems: () => chain.linkProblems,
-    separate: (peers: readonly string[]) => chain.separate(peers),
+    partitionFrom: (peers: readonly string[]) => chain.separate(peers),
     stall: () => {
       const fault = chain.fault || chain.lag;
       if (fault !== "") return fault;

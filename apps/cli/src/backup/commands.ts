@@ -8,7 +8,7 @@ import {
   hasNodeData,
   readKnownMembers,
   recover as recoverMember,
-  type Remains,
+  type SurvivingData,
   restore as restoreMember,
   type Restored,
   type RestoreOptions,
@@ -195,18 +195,18 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   }
   const kept = await recoverMember(
     { dataDir, name, address: place, bumpRevision, valuesFrom, omitDamaged, progress: progressOn(terminal) },
-    async (remains) => {
+    async (surviving) => {
       const remedy = "run recover, before the node starts,";
       const lines =
-        remains === undefined
+        surviving === undefined
           ? aboutInterruption(bumpRevision)
           : [
-              ...describeRecovery(remains),
-              ...remains.services.flatMap(omissionsOf),
-              ...aboutRevisions(remains.hasRevision, bumpRevision, remedy),
+              ...describeRecovery(surviving),
+              ...surviving.services.flatMap(omissionsOf),
+              ...aboutRevisions(surviving.hasRevision, bumpRevision, remedy),
             ];
       terminal.write(`${lines.join("\n")}\n`);
-      if (remains !== undefined) await checkRecovery(remains, flags);
+      if (surviving !== undefined) await checkRecovery(surviving, flags);
       return !dryRun;
     },
   ).catch((error: unknown) => {
@@ -249,15 +249,15 @@ async function checkRestore(
  * Refuses to recover while the old cluster is still running, unless `--force` is given.
  * @throws CliError if other members are running and have a leader, or have log entries that this member lacks.
  */
-async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<void> {
+async function checkRecovery(surviving: SurvivingData, flags: RecoverFlags): Promise<void> {
   if (flags.force === true) return;
-  const others = readKnownMembers(flags.dataDir).filter(({ name }) => name !== remains.formerName);
+  const others = readKnownMembers(flags.dataDir).filter(({ name }) => name !== surviving.formerName);
   const running = await askMembers(others, tlsOf(flags, false));
-  const old = running.reports.filter(({ clusterId }) => clusterId === remains.clusterId);
-  const lost = laterEntries(old, remains.services);
-  const remedy = `Start ${remains.formerName} as it is, or replace it with quorate members; --force stops the other cluster`;
+  const old = running.reports.filter(({ clusterId }) => clusterId === surviving.clusterId);
+  const lost = laterEntries(old, surviving.services);
+  const remedy = `Start ${surviving.formerName} as it is, or replace it with quorate members; --force stops the other cluster`;
   refuse("recover", splitBrainRisk(running), lost, remedy);
-  const ahead = old.filter((report) => laterEntries([report], remains.services) !== undefined);
+  const ahead = old.filter((report) => laterEntries([report], surviving.services) !== undefined);
   const cause = lost && `there is newer data on ${namesOf(ahead)}`;
   refuse("recover", cause, lost, "Recover the member with the newest data, or give --force");
 }
@@ -269,7 +269,7 @@ async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<voi
 function refuse(command: string, cause: string | undefined, lost: string | undefined, remedy: string): void {
   if (cause === undefined) return;
   const loss = lost === undefined ? "" : ` The new cluster would lack ${lost}.`;
-  throw new CliError({ code: "passing", reason: `${command} is refused, since ${cause}.${loss} ${remedy}` });
+  throw new CliError({ code: "transient", reason: `${command} is refused, since ${cause}.${loss} ${remedy}` });
 }
 
 /**

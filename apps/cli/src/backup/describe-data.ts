@@ -1,6 +1,6 @@
 /** Describes the data with which a new cluster begins. */
 
-import type { Remains, Restored, SavedGroup } from "@quorate/server";
+import type { SurvivingData, Restored, SavedGroup } from "@quorate/server";
 
 import { counted } from "../terminal/units.ts";
 
@@ -13,7 +13,7 @@ export function lacksChain({ cluster, groups }: Pick<Restored, "cluster" | "grou
 }
 
 /** Returns lines that tell the operator which data the recovered cluster starts with, and what may be missing. */
-export function describeRecovery({ formerName, others, services, left }: Remains): readonly string[] {
+export function describeRecovery({ formerName, others, services, left }: SurvivingData): readonly string[] {
   const entries = services.map(({ lost, discarded, ...group }) => {
     const damaged = lost === 0 ? "" : `; ${counted(lost, "later entry", "later entries")} cannot be read`;
     const wrong = discarded && `; it may be wrong, so prefer another member: ${discarded}`;

@@ -36,7 +36,7 @@ export async function toFile(response: AsyncIterable<Buffer>, file: string, prog
     await pipeline(counted, out).catch((error: unknown) => {
       if (error instanceof CliError) throw error;
       const reason = `cannot write ${file} (${reasonOf(error)}): choose another path, or give - to write the backup to standard output`;
-      throw new CliError({ code: "passing", reason });
+      throw new CliError({ code: "transient", reason });
     });
     const checked = await checkBackup(aside, progress);
     fs.renameSync(aside, file);
@@ -70,7 +70,7 @@ export async function toStandardOutput(response: AsyncIterable<Buffer>, progress
     for await (const bytes of received(response, "discard the output")) {
       await write(bytes, isFile).catch((error: unknown) => {
         const reason = `the backup is incomplete, because standard output failed (${reasonOf(error)}): discard the output`;
-        throw new CliError({ code: "passing", reason });
+        throw new CliError({ code: "transient", reason });
       });
       yield bytes;
     }
@@ -92,6 +92,6 @@ async function* received(response: AsyncIterable<Buffer>, consequence: string): 
     yield* response;
   } catch (error) {
     const reason = `${consequence}, since the backup is incomplete (${reasonOf(error)}): ${RETRY}`;
-    throw new CliError({ code: "passing", reason });
+    throw new CliError({ code: "transient", reason });
   }
 }

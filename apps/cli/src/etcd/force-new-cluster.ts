@@ -11,7 +11,7 @@ import path from "node:path";
 import type { Translation } from "@quorate/etcd/compat";
 import type { HostTls } from "@quorate/host";
 import { formatAddress } from "@quorate/net";
-import { hasNodeData, type KnownMember, recover, type Remains } from "@quorate/server";
+import { hasNodeData, type KnownMember, recover, type SurvivingData } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 import { syncDirectorySync } from "@quorate/storage";
 
@@ -45,8 +45,8 @@ export async function forceNewCluster(
   }
   const options = { dataDir, name, address: undefined, bumpRevision: 0, progress: progressOn(terminal) };
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
-  const kept = await recover(options, async (remains) => {
-    if (remains === undefined) {
+  const kept = await recover(options, async (surviving) => {
+    if (surviving === undefined) {
       // An earlier recovery was interrupted, and the other members may have come back since. Take their addresses from
       // the flags, because the old data may have been moved away already.
       const others = cluster.filter((each) => each.name !== name).map(known);
@@ -56,17 +56,17 @@ export async function forceNewCluster(
     }
     // Ignore `--force-new-cluster` if this member has no data. It would found an empty cluster, which would then stop
     // the members that do have data.
-    const isAlone = remains.others.length === 0 && listed.length === 1;
-    if (remains.isEmpty || isAlone) {
+    const isAlone = surviving.others.length === 0 && listed.length === 1;
+    if (surviving.isEmpty || isAlone) {
       const cause = isAlone ? `${name} is the only member` : `${dataDir} has no data`;
       log(`has no effect, since ${cause}`);
       return false;
     }
     // Ask the members from `--initial-cluster` as well as those recorded in the data directory. The directory does not
     // record founding members that never connected, and it may lack the addresses of all founding members.
-    const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
-    await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], tls);
-    log(`drops the other members. ${describeRecovery(remains).join("\n")}`);
+    const named = new Set([surviving.formerName, ...surviving.peers.map((peer) => peer.name)]);
+    await refuseSplit([...surviving.peers, ...listed.filter((each) => !named.has(each.name))], tls);
+    log(`drops the other members. ${describeRecovery(surviving).join("\n")}`);
     return true;
   });
   if (kept === undefined) return;
@@ -87,16 +87,16 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
 /**
  * Refuses to continue if another member has a leader, because that cluster accepts writes that the new one would miss.
  */
-async function refuseSplit(peers: Remains["peers"], tls: HostTls | undefined): Promise<void> {
+async function refuseSplit(peers: SurvivingData["peers"], tls: HostTls | undefined): Promise<void> {
   const cause = splitBrainRisk(await askMembers(peers.map(known), tls));
   if (cause !== undefined) throw refusal(cause, "start without the flag, or stop the other members first");
 }
 
-function known(peer: Remains["peers"][number]): KnownMember {
+function known(peer: SurvivingData["peers"][number]): KnownMember {
   return { name: peer.name, peer: formatAddress(peer), http: formatAddress(peer) };
 }
 
 function refusal(cause: string, remedy: string): CliError {
   const reason = `--force-new-cluster is refused, since ${cause}: ${remedy}`;
-  return new CliError({ code: "passing", reason });
+  return new CliError({ code: "transient", reason });
 }

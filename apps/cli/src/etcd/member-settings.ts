@@ -29,13 +29,13 @@ export function memberSettings(
   const http = port === undefined ? [] : [{ host, port }];
   const listeners = { peer: listenersAt(peers), peerTls, http, sharesPeerPort: true };
   const settings = nodeSettings(sources, { listeners, hostTls, host: advertised.host });
-  const { clientTls, ofService, certificateFiles } = settings;
+  const { clientTls, serviceSettings, certificateFiles } = settings;
   return {
     ...settings,
     checksRemovals,
     logDir,
     clientTls: clientTls && { ...clientTls, rules: certificates.clientRules },
     certificateFiles: [...certificateFiles, ...certificates.peerFiles],
-    ofService: new Map(ofService).set("etcd", { ...ofService.get("etcd"), member }),
+    serviceSettings: new Map(serviceSettings).set("etcd", { ...serviceSettings.get("etcd"), member }),
   };
 }

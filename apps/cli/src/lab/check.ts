@@ -77,7 +77,8 @@ async function modelOfModule(file: string, { bug, model, set = [] }: CheckFlags)
     model: bug ?? "model",
     summary: requests === "" ? "without requests" : `with the requests ${requests}`,
     settings,
-    run: (limits, options) => search(customModel(definition, limits, bug), { maxStates: DEFAULT_MAX_STATES, ...options }),
+    run: (limits, options) =>
+      search(customModel(definition, limits, bug), { maxStates: DEFAULT_MAX_STATES, ...options }),
   };
 }
 

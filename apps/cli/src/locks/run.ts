@@ -109,7 +109,7 @@ class Candidate {
       return await this.compete(client, repeats);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code === "refused") throw error;
-      throw new CliError({ code: "passing", reason: error.summary });
+      throw new CliError({ code: "transient", reason: error.summary });
     } finally {
       clearTimeout(timer);
       for (const signal of [...PASSED, ...STOPPING]) process.off(signal, this.onSignal);

@@ -4,13 +4,13 @@
  */
 
 import {
-  type Asked,
+  type EndpointStatus,
   fetchMembers,
   fetchStatus,
   fetchStatuses,
   type GroupReport,
   type NodeReport,
-  PATIENT_MS,
+  SLOW_MEMBER_MS,
   type RequestOptions,
   type StatusResult,
 } from "@quorate/server/client";
@@ -62,7 +62,7 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   let answers = await fetchAll(endpoints, options);
   // Without any answer, nobody can say who is running.
   if (answers.every(({ result }) => result.type === "noAnswer"))
-    answers = await fetchAll(endpoints, { tls, timeoutMs: PATIENT_MS });
+    answers = await fetchAll(endpoints, { tls, timeoutMs: SLOW_MEMBER_MS });
   const reports = answers.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   if (reports.length === 0) throw unreachable(answers);
   // Sort the reports by their number of committed entries. The most up-to-date node then comes last, so the addresses
@@ -100,7 +100,7 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
  * Whether this node has to fetch the other members' status for us, because their ports may require credentials that only a
  * member has. That is so if we reached it through its Unix socket, or if the members report on their peer ports.
  */
-function mustRelay({ endpoint, result }: Asked): boolean {
+function mustRelay({ endpoint, result }: EndpointStatus): boolean {
   if (result.type !== "report") return false;
   return (
     endpoint.startsWith("unix:") ||
@@ -122,11 +122,11 @@ function isMember(name: string, nodes: readonly SurveyedNode[]): boolean {
   return name === "?" || leaders.length === 0 || listed.some((member) => member.name === name);
 }
 
-function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly Asked[]> {
+function fetchAll(endpoints: readonly string[], options: RequestOptions): Promise<readonly EndpointStatus[]> {
   return Promise.all(endpoints.map(async (endpoint) => ({ endpoint, result: await fetchStatus(endpoint, options) })));
 }
 
-function unreachable(answers: readonly Asked[]): CliError {
+function unreachable(answers: readonly EndpointStatus[]): CliError {
   const endpoints = answers.map(({ endpoint }) => endpoint);
   const failures = answers.flatMap(({ result }) => (result.type === "noAnswer" ? [result] : []));
   // Prefer the error from a running node, because it says more than the error from a node that is down.

@@ -220,7 +220,7 @@ export class Supervisor {
     if (this.stopping) return this.onExited();
     const isRemoved = failure?.type === "removed";
     const reason = failure?.reason;
-    const isExplained = status === EXIT.failed || status === EXIT.usage || status === EXIT.passing;
+    const isExplained = status === EXIT.failed || status === EXIT.usage || status === EXIT.transient;
     if (isExplained && !this.ready && !isRemoved && !node.plan.isOptional) {
       return this.options.onFailure(name, reason ?? `exited with status ${status}; see ${log}`);
     }

@@ -62,7 +62,7 @@ test("a cluster of three", async (t) => {
       assert.match(read(), /^\{"level":30,/m);
       const warnings = read().match(/^\{"level":[456]0,.*$/gm) ?? [];
       // Ignore the warnings that a busy machine causes.
-      const others = warnings.filter((line) => !/become slow|well again|was blocked/.test(line));
+      const others = warnings.filter((line) => !/become slow|fast again|was blocked/.test(line));
       assert.deepEqual(others, []);
     }
   });

@@ -68,7 +68,7 @@ export function rehearseConversion(
       () => config,
       () => {},
     )();
-    const quotaBytes = Number(Reflect.get(settings.ofService.get("zookeeper")!, "zookeeperBytes"));
+    const quotaBytes = Number(Reflect.get(settings.serviceSettings.get("zookeeper")!, "zookeeperBytes"));
     const result = await rehearse(config, place, quotaBytes, (text) => terminal.warn(`quorate: ${text}`));
     const rows = {
       files: result.files.map((each) => path.basename(each)).join(", "),

@@ -42,7 +42,10 @@ export function settingsReader(
     compared,
     addressOf,
     certificateFiles: zooConfig.reloadedFiles,
-    ofService: new Map(given.ofService).set("zookeeper", { ...given.ofService.get("zookeeper"), fromFile }),
+    serviceSettings: new Map(given.serviceSettings).set("zookeeper", {
+      ...given.serviceSettings.get("zookeeper"),
+      fromFile,
+    }),
   };
   let calls = 0;
   return () => {

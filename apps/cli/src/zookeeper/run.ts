@@ -218,7 +218,7 @@ export class ZooKeeperProcess {
       const led = (await queryInitialStates(this.config, place)).find(({ hasLeader }) => hasLeader);
       if (led !== undefined && !isDeepStrictEqual(led.state, own) && !hasEnded()) {
         const reason = `server ${led.id} has a leader, and another state`;
-        return onFatal(new ServerError({ code: "passing", reason }));
+        return onFatal(new ServerError({ code: "transient", reason }));
       }
       if (led !== undefined) continue;
       const fetched = await fetchLaterTree(this.config, place, signal).catch((error: unknown) => {
@@ -238,7 +238,7 @@ export class ZooKeeperProcess {
     if (cause instanceof HostError && cause.data.code === "lostData" && this.config.groups !== undefined) {
       throw new ZooConfigError(`server ${this.config.id} has lost its data, and ${FIXED_GROUPS}`);
     }
-    if (code === "passing") return this.terminal.warn(`quorate: ${reasonOf(error)}; the server starts again`);
+    if (code === "transient") return this.terminal.warn(`quorate: ${reasonOf(error)}; the server starts again`);
     if (code !== "removed") throw error;
     this.nextName = nameAfter(name);
     await this.setAside(dataDir, `server ${name} was removed, and waits to be added again`);

@@ -12,7 +12,7 @@ import { type ImportedSnapshot, type Service } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
-import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
+import { catalogue, load, DEFAULT_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
 import { type KnownMember, knownMembersSchema } from "../members/known-members.ts";
 import { nodeTable } from "../settings/table.ts";
@@ -25,7 +25,7 @@ const engine = v.pipe(
 );
 
 /** Describes the cluster from which a backup was taken. */
-export interface SavedFrom {
+export interface SourceCluster {
   /** A random id for this backup, so that clusters restored from different backups get different identities. */
   readonly id: string;
   /** When the backup was taken, in ISO 8601 format. */
@@ -45,7 +45,7 @@ export interface SavedFrom {
   readonly members?: readonly KnownMember[] | undefined;
 }
 
-const clusterSchema: v.GenericSchema<unknown, SavedFrom> = v.object({
+const clusterSchema: v.GenericSchema<unknown, SourceCluster> = v.object({
   id: v.string(),
   created: v.string(),
   release: v.string(),
@@ -76,7 +76,7 @@ const REPAIR_POLL_MS = 10;
  * @param onComplete - Called once the consumer has taken the last frame of a backup that did not end in such a failure.
  */
 export async function* writeBackup(
-  cluster: SavedFrom,
+  cluster: SourceCluster,
   groups: readonly SavedState[],
   omitsDamaged: boolean = false,
   onComplete?: () => void,
@@ -124,7 +124,7 @@ class Omissions {
 }
 
 export interface Backup {
-  readonly cluster: SavedFrom;
+  readonly cluster: SourceCluster;
   /**
    * The saved state of each consensus group. The file is read only once, so process the groups in order and read each
    * one to its end.
@@ -170,7 +170,7 @@ function backupOf({ name, groupId, engines }: Service, { id, machine }: Imported
     yield initialState(groupId, { name, machine }, engines[0]!);
   }
   const origin = { release: name, node: name, clusterId: "", clusterToken: nodeTable.clusterToken.fallback! };
-  const services = [...new Set([name, ...USUAL_SERVICES])];
+  const services = [...new Set([name, ...DEFAULT_SERVICES])];
   const cluster = { id, created: created.toISOString(), ...origin, services, accessFlags: [] };
   return { cluster, groups: groups() };
 }
@@ -215,7 +215,7 @@ export type Progress = (step: string, bytes: number, totalBytes?: number) => voi
 export async function checkBackup(
   source: BackupSource,
   progress?: Progress,
-): Promise<{ readonly cluster: SavedFrom; readonly groups: readonly SavedGroup[] }> {
+): Promise<{ readonly cluster: SourceCluster; readonly groups: readonly SavedGroup[] }> {
   const { cluster, groups } = await readBackup(source);
   const found: SavedGroup[] = [];
   const size = typeof source === "string" ? fs.statSync(source).size : undefined;

@@ -2,11 +2,11 @@ export { type GroupReport, type NodeReport } from "../status/report-schema.ts";
 export {
   callOperation,
   download,
-  type Asked,
+  type EndpointStatus,
   fetchMembers,
   fetchStatus,
   fetchStatuses,
-  PATIENT_MS,
+  SLOW_MEMBER_MS,
   type OperationResult,
   type RequestOptions,
   type StatusResult,

@@ -7,7 +7,7 @@ import type { NodeHistory } from "../status/history.ts";
 import type { MemberReport, NodeReport } from "../status/report-schema.ts";
 import { type RequestOptions, fetchHistory, fetchStatuses, type StatusResult } from "./requests.ts";
 
-interface SeenMember extends MemberReport {
+interface MemberStatus extends MemberReport {
   /** The member's status report. Absent if the member did not answer. */
   readonly report?: NodeReport;
   /** Explains why `report` is absent. */
@@ -18,7 +18,7 @@ export interface ClusterReport {
   readonly answeredBy: string;
   readonly clusterId: string;
   readonly version: string;
-  readonly members: readonly SeenMember[];
+  readonly members: readonly MemberStatus[];
 }
 
 export interface ClusterViewOptions {
@@ -40,7 +40,7 @@ export class ClusterView {
     this.options = options;
   }
 
-  look(): Promise<ClusterReport> {
+  report(): Promise<ClusterReport> {
     const now = performance.now();
     if (this.latest === undefined || now - this.askedMs > FRESH_MS) {
       this.askedMs = now;
@@ -68,7 +68,7 @@ export class ClusterView {
   }
 }
 
-function seen(member: MemberReport, asked: StatusResult, own: NodeReport): SeenMember {
+function seen(member: MemberReport, asked: StatusResult, own: NodeReport): MemberStatus {
   if (asked.type === "noAnswer") return { ...member, reason: asked.reason };
   const { report } = asked;
   // A node that belongs to no cluster yet has no id.

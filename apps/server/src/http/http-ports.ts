@@ -43,7 +43,7 @@ export class HttpPorts {
   private readonly ports: HttpPort[] = [];
   /** Mutual TLS with the members' certificates. Set if only members may use the HTTP port. */
   private readonly hostTls: RenewableTls | undefined;
-  private ofMembers: HttpConnections | undefined;
+  private memberConnections: HttpConnections | undefined;
 
   constructor(options: HttpPortsOptions) {
     this.options = options;
@@ -88,8 +88,8 @@ export class HttpPorts {
   acceptMember(incoming: Incoming, first: Buffer): void {
     const { options } = this;
     const { warnings } = options;
-    this.ofMembers ??= new HttpConnections({ handler: memberRoutes(options), warnings });
-    this.ofMembers.accept(incoming, first);
+    this.memberConnections ??= new HttpConnections({ handler: memberRoutes(options), warnings });
+    this.memberConnections.accept(incoming, first);
   }
 
   renewTls(certificates: HostTls): void {
@@ -97,18 +97,18 @@ export class HttpPorts {
   }
 
   async close(): Promise<void> {
-    this.ofMembers?.close();
+    this.memberConnections?.close();
     await Promise.all(this.ports.map((port) => port.close()));
   }
 
   private create(rights: Pick<RoutesOptions, "operations" | "areViewsOpen">, tls?: PortTls): HttpPort {
     const { services, hostNames, warnings } = this.options;
     const views = () => [...services.values()].flatMap((each) => each.views ?? []);
-    const ofServices = () => [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
+    const serviceRoutes = () => [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
     const upgrades = () => [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
-      handler: routes({ ...this.options, ...rights, ofServices, views }),
+      handler: routes({ ...this.options, ...rights, serviceRoutes, views }),
       onUpgrade: upgradeRouter({ upgrades, hostNames }),
       limits: { connections: CONNECTIONS },
       warnings,

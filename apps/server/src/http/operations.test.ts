@@ -55,10 +55,10 @@ async function serve(
       report: unused,
     },
     history: { read: unused },
-    view: { look: unused, histories: unused },
+    view: { report: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },
     serviceChanges: () => ofLaterServices.length,
-    ofServices: () => [],
+    serviceRoutes: () => [],
     views: () => [],
     areViewsOpen: true,
     operations: () => [...table, own, ...ofLaterServices],
@@ -157,7 +157,7 @@ test("with client certificates, operations require one, but reading does not", a
   assert.equal((await ask(CERTIFICATES)).type, "done");
 });
 
-test("a certificate that is no operator's is good for what concerns the node that it names", async (t) => {
+test("a node's own certificate permits only the operations that concern that node", async (t) => {
   const tls = { ...CERTIFICATES, requestCert: true, rejectUnauthorized: false };
   const endpoint = await serve(t, tls, undefined, ["operator"]);
   const ask = async (path: string, name: string): Promise<unknown> => {

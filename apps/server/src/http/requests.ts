@@ -26,7 +26,7 @@ export interface RequestOptions {
 
 export type StatusResult = { readonly type: "report"; readonly report: NodeReport } | NoAnswer;
 
-export interface Asked {
+export interface EndpointStatus {
   readonly endpoint: string;
   readonly result: StatusResult;
 }
@@ -40,7 +40,7 @@ export type OperationResult =
 
 const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not the HTTP port of a Quorate node", absent: false };
 /** How long to wait for the status of a member that is known to be running. */
-export const PATIENT_MS = 5000;
+export const SLOW_MEMBER_MS = 5000;
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });
@@ -72,8 +72,8 @@ export async function fetchStatuses(
   members: readonly { readonly name: string; readonly http: string }[],
   known: readonly NodeReport[],
   options: RequestOptions,
-): Promise<readonly Asked[]> {
-  const ask = async (name: string, endpoint: string, timeoutMs: number): Promise<Asked> => {
+): Promise<readonly EndpointStatus[]> {
+  const ask = async (name: string, endpoint: string, timeoutMs: number): Promise<EndpointStatus> => {
     const report = known.find((each) => each.name === name);
     const result = report
       ? ({ type: "report", report } as const)
@@ -92,7 +92,7 @@ export async function fetchStatuses(
   };
   const running = new Set(reports.flatMap(vouchedBy));
   const again = members.map(async ({ name, http }, at) => {
-    return first[at]!.result.type === "noAnswer" && running.has(name) ? ask(name, http, PATIENT_MS) : first[at]!;
+    return first[at]!.result.type === "noAnswer" && running.has(name) ? ask(name, http, SLOW_MEMBER_MS) : first[at]!;
   });
   return Promise.all(again);
 }
@@ -101,9 +101,9 @@ export async function fetchStatuses(
  * Asks the node at `host:port` for the status of all members. Returns an empty list if it does not answer, and never
  * throws.
  */
-export async function fetchMembers(endpoint: string, options: RequestOptions): Promise<readonly Asked[]> {
+export async function fetchMembers(endpoint: string, options: RequestOptions): Promise<readonly EndpointStatus[]> {
   // That node may itself have to wait for a slow member.
-  const patient = { ...options, timeoutMs: 2 * PATIENT_MS };
+  const patient = { ...options, timeoutMs: 2 * SLOW_MEMBER_MS };
   const answer = await exchange(endpoint, "/cluster", undefined, patient).catch(() => undefined);
   const parsed = v.safeParse(membersSchema, answer?.value);
   return (parsed.success ? parsed.output.members : []).map(({ http, report: sent, reason }) => {

@@ -19,7 +19,7 @@ export interface RoutesOptions {
     "phase" | "reason" | "confirmedReason" | "alarms" | "differences" | "failures" | "report"
   >;
   readonly history: Pick<History, "read">;
-  readonly view: Pick<ClusterView, "look" | "histories">;
+  readonly view: Pick<ClusterView, "report" | "histories">;
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
   /** A counter that increases whenever a service starts or fails. The routing table is rebuilt when it changes. */
   readonly serviceChanges: () => number;
@@ -34,11 +34,11 @@ export interface RoutesOptions {
   /** The host names under which browsers may reach the port. IP addresses are always allowed. */
   readonly hostNames: () => readonly string[];
   /** The routes that the services handle themselves. */
-  readonly ofServices: () => readonly (readonly [string, Route])[];
+  readonly serviceRoutes: () => readonly (readonly [string, Route])[];
 }
 
 /** The options that are the same for all of a node's HTTP ports. */
-export type NodeRoutes = Omit<RoutesOptions, "ofServices" | "views" | "areViewsOpen">;
+export type NodeRoutes = Omit<RoutesOptions, "serviceRoutes" | "views" | "areViewsOpen">;
 
 export function routes(options: RoutesOptions): HttpHandler {
   const { reporter, view, registry, operations, rules, hostNames } = options;
@@ -48,7 +48,7 @@ export function routes(options: RoutesOptions): HttpHandler {
   const table: readonly (readonly [string, Route])[] = [
     ["/health", get(({ url = "" }) => health(reporter, new URLSearchParams(url.split("?")[1])))],
     ...reports(options),
-    ["/cluster", get(async () => json(200, (await view.look()) satisfies ClusterStatus))],
+    ["/cluster", get(async () => json(200, (await view.report()) satisfies ClusterStatus))],
     ["/cluster/history", get(async () => json(200, (await view.histories()) satisfies readonly MemberHistory[]))],
     ["/metrics", get(metrics)],
     ...pageRoutes(),
@@ -61,7 +61,7 @@ export function routes(options: RoutesOptions): HttpHandler {
       if (knownServices === options.serviceChanges()) return known;
       knownServices = options.serviceChanges();
       const changes = operations().map((each) => [each.path, operationRoute(each, rules)] as const);
-      known = new Map([...options.ofServices(), ...table, ...changes, ...viewRoutes(options)]);
+      known = new Map([...options.serviceRoutes(), ...table, ...changes, ...viewRoutes(options)]);
       return known;
     },
     headers: PAGE_HEADERS,

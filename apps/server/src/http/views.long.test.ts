@@ -41,10 +41,10 @@ function fileOf(t: TestContext, content: string): string {
   return file;
 }
 
-async function start(t: TestContext, flags: object, ofOriginal: Parameters<typeof nodeSettings>[1] = {}) {
+async function start(t: TestContext, flags: object, overrides: Parameters<typeof nodeSettings>[1] = {}) {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0, logLevel: "fatal" };
   const own = { services: "etcd,zookeeper", bcryptCost: 4, operatorTokenFile: fileOf(t, OPERATOR_TOKEN) };
-  const settings = nodeSettings({ flags: { ...place, ...own, ...flags } }, ofOriginal);
+  const settings = nodeSettings({ flags: { ...place, ...own, ...flags } }, overrides);
   const node = new RunningNode({ settings, onFatal: assert.ifError });
   atEnd(t, () => node.stop());
   const { http = "", etcd = "" } = await node.start();
@@ -76,7 +76,7 @@ test("a page of another origin can neither request a view nor read one", async (
   }
 });
 
-test("with the listeners of an original, views are for operators, and the status names no lock", async (t) => {
+test("under etcd's or ZooKeeper's flags, only operators may use views, and the status names no lock", async (t) => {
   const any = [{ host: "127.0.0.1", port: 0 }];
   const { http, etcd, dataDir } = await start(t, {}, { listeners: { peer: any, http: any, sharesPeerPort: false } });
   await post(`${etcd}/v3/lease/grant`, { ID: 7, TTL: 3600 });
@@ -99,7 +99,7 @@ test("with the listeners of an original, views are for operators, and the status
   assert.match(await text(response), new RegExp(SECRET));
 });
 
-test("a watch follows the permissions of its user, and ends with the user", async (t) => {
+test("a watch follows the permissions of its user, and ends when the user is deleted", async (t) => {
   const { http, etcd } = await start(t, {});
   for (const [call, body] of WITH_USERS) assert.ok((await post(`${etcd}/v3/${call}`, body)).ok);
   const logIn = (user: string, password: string) => post(`${http}/views/etcd/login`, { user, password });

@@ -171,7 +171,7 @@ test("a removal is checked again if another member was removed after the readine
   assert.deepEqual(group.asked, []);
 });
 
-test("a removal that one group cannot afford is made in no group", async () => {
+test("a removal that would cost one group its quorum is made in no group", async () => {
   // In the second group this node is still a learner.
   const learner: Part = { ...voter("n1"), part: "learner" };
   const groups = [new FakeGroup("a", [voter("n1"), voter("n2")]), new FakeGroup("b", [learner, voter("n2")])] as const;
@@ -215,12 +215,12 @@ test("operations check their input, and a node that takes over an unstarted memb
 test("a removal can be checked without being made", async () => {
   const group = new FakeGroup("etcd", [voter("n1")]);
   const alone = cluster(group);
-  assert.equal((await alone.objectionTo("n1"))?.reason, "n1 is the last voter of etcd");
-  assert.equal((await alone.objectionTo("n9"))?.problem, "unknownMember");
+  assert.equal((await alone.checkRemovable("n1"))?.reason, "n1 is the last voter of etcd");
+  assert.equal((await alone.checkRemovable("n9"))?.problem, "unknownMember");
   // n2 does not run.
   const pair = cluster(new FakeGroup("etcd", [voter("n1"), voter("n2")]));
-  assert.equal((await pair.objectionTo("n1"))?.problem, "quorum");
-  assert.equal(await pair.objectionTo("n2"), undefined);
+  assert.equal((await pair.checkRemovable("n1"))?.problem, "quorum");
+  assert.equal(await pair.checkRemovable("n2"), undefined);
   assert.deepEqual(group.asked, []);
 });
 

@@ -56,13 +56,13 @@ export interface ClusterMembersOptions {
 }
 
 /** How long to keep retrying after a temporary error, such as an election or another membership change in progress. */
-const PASSING_MS = 3000;
+const TRANSIENT_MS = 3000;
 const RETRY_MS = 100;
 const TRANSFER_MS = 2000;
 /** A readiness check ends by itself. This limit is only for a group that has not started, and so never begins one. */
 const READINESS_MS = 60_000;
 
-const PASSING: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);
+const TRANSIENT: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);
 /** Errors which show that a consensus group has already applied the requested membership change. */
 const MADE: ReadonlySet<MemberProblem> = new Set(["alreadyMember", "unknownMember", "wrongRole"]);
 
@@ -125,8 +125,8 @@ export class ClusterMembers {
     }
     // A removal cannot be undone, so first check that no consensus group would refuse it.
     const removed = changes.find((change) => change.type === "remove")?.node;
-    const danger = removed === undefined ? undefined : await this.dangerOf(removed);
-    if (danger !== undefined) return danger;
+    const quorumRefusal = removed === undefined ? undefined : await this.checkQuorumWithout(removed);
+    if (quorumRefusal !== undefined) return quorumRefusal;
     let made = false;
     let first: Refusal | undefined;
     // A new service comes last, because it may begin only when the others have removed a member that is down.
@@ -143,11 +143,11 @@ export class ClusterMembers {
   /**
    * Returns the reason why {@link change} would refuse to remove a member right now, or undefined if it would succeed.
    */
-  async objectionTo(node: string): Promise<Refusal | undefined> {
+  async checkRemovable(node: string): Promise<Refusal | undefined> {
     if (this.find(node) === undefined) {
       return { problem: "unknownMember", reason: `${node} is not a member` };
     }
-    return this.dangerOf(node);
+    return this.checkQuorumWithout(node);
   }
 
   /**
@@ -168,7 +168,7 @@ export class ClusterMembers {
     changes: readonly MembershipChange[],
     removed: string | undefined,
   ): Promise<Refusal | undefined> {
-    const deadline = performance.now() + PASSING_MS;
+    const deadline = performance.now() + TRANSIENT_MS;
     /** Whether an earlier attempt may have made the change. */
     let isUncertain = false;
     for (;;) {
@@ -187,7 +187,7 @@ export class ClusterMembers {
         const isLate = performance.now() > deadline;
         if (data.code === "changeRefused") {
           if (isUncertain && MADE.has(data.problem)) return undefined;
-          if (isLate || !PASSING.has(data.problem)) {
+          if (isLate || !TRANSIENT.has(data.problem)) {
             return { problem: data.problem, reason: error.message };
           }
         } else if (data.code === "rejected" && !isLate) isUncertain ||= !data.definite;
@@ -198,7 +198,7 @@ export class ClusterMembers {
   }
 
   /** Returns a refusal if any group would lose its quorum without `node`. */
-  private async dangerOf(node: string): Promise<Refusal | undefined> {
+  private async checkQuorumWithout(node: string): Promise<Refusal | undefined> {
     const { groups } = this.options;
     const checks = await Promise.all(groups().map((group) => this.checkRemoval(group, node)));
     return checks.find((check) => check.refusal !== undefined)?.refusal;

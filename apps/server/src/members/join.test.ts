@@ -12,7 +12,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { nodeSettings } from "../settings/node-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { join } from "./join.ts";
-import { adoptSettings } from "./place.ts";
+import { adoptSettings } from "./cluster-settings.ts";
 import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 
 const self = { name: "n4", host: "127.0.0.1", port: 7561 };

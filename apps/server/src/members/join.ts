@@ -72,7 +72,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
   for (const contact of contacts) {
     const http = httpOf(contact, options.sharesPeerPort);
     const asked = await fetchStatus(http, request);
-    if (asked.type === "report" && isInformed(asked.report)) return proceed(asked.report, http, options);
+    if (asked.type === "report" && canDescribeCluster(asked.report)) return proceed(asked.report, http, options);
     failure = `${http}: ${asked.type === "report" ? asked.report.reason : asked.reason}`;
   }
   return `a valid response from a member (${failure}). If those in --join are gone for good, put present members there`;
@@ -82,7 +82,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
  * Whether a node can describe its cluster. One that is still starting may not list all consensus groups yet, and one without
  * voters belongs to no cluster itself.
  */
-export function isInformed({ reason, groups }: NodeReport): boolean {
+export function canDescribeCluster({ reason, groups }: NodeReport): boolean {
   return reason !== STARTING && (groups.length === 0 || groups.some(({ voters }) => voters.length > 0));
 }
 

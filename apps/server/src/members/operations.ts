@@ -85,7 +85,7 @@ export function memberOperations(members: ClusterMembers, isClaimOpen: boolean =
       "/members/remove",
       v.strictObject({ name: anyName, dryRun: v.optional(v.boolean(), false) }),
       async ({ name: node, dryRun }) =>
-        dryRun ? result(await members.objectionTo(node)) : change({ type: "remove", node }),
+        dryRun ? result(await members.checkRemovable(node)) : change({ type: "remove", node }),
     ),
     operation("/members/update", v.strictObject({ name: anyName, address }), async ({ name: node, address: at }) => {
       // An address in the log may end with a `#note` suffix. Carry it over to the new address.

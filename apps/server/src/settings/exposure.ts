@@ -64,20 +64,20 @@ function needsPeerTls({ peerTls, listeners, peerListener, membership, cluster, i
  * Returns one warning for each thing that any host on the network is allowed to do at this node. The node logs the
  * warnings at each start.
  */
-export function openDoors(exposure: Exposure): readonly string[] {
+export function exposureWarnings(exposure: Exposure): readonly string[] {
   const { host, clientTls, hostTls } = exposure;
   const isForMembers = hostTls !== undefined && !sharesPeerPort(exposure);
   if (isLoopback(host) || isForMembers) return [];
   const reach = `every host that reaches ${host} can`;
-  const doors: string[] = [];
+  const warnings: string[] = [];
   if (clientTls?.requireClientCertificate !== true) {
-    doors.push(`clients need no certificate: ${reach} read and write all data`);
+    warnings.push(`clients need no certificate: ${reach} read and write all data`);
   }
   if (clientTls === undefined) {
-    doors.push("there is no TLS: passwords and the operator token are readable in the network");
+    warnings.push("there is no TLS: passwords and the operator token are readable in the network");
   }
   if (needsPeerTls(exposure)) {
-    doors.push(`nodes need no certificate: ${reach} act as a member`);
+    warnings.push(`nodes need no certificate: ${reach} act as a member`);
   }
-  return doors;
+  return warnings;
 }

@@ -26,7 +26,7 @@ test("a cluster of several members refuses to run a chain, instead of starting o
   assert.throws(() => settingsOf({ services: "etcd,ethereum", cluster }), /give it nodes of its own/);
 });
 
-test("a launcher makes up validators only for a chain that needs some and has none", () => {
+test("validators are generated for a local chain only if it needs some and has none", () => {
   const isLocal = (flags: Readonly<Record<string, string>>, nodes: number) =>
     isLocalChain(["ethereum"], { flags }, nodes);
   assert.deepEqual([isLocal({}, 3), isLocal({ chain: "bft" }, 1)], [true, true]);

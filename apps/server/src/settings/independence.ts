@@ -15,7 +15,7 @@ import { portIn } from "../ports.ts";
 import { type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { type NodeSettings, portTable } from "./table.ts";
 
-const OF_MEMBERS = [
+const MEMBER_SETTINGS = [
   "cluster",
   "join",
   "joinAs",
@@ -68,7 +68,7 @@ export function checkIndependent(
   if (others.length > 0)
     refuse(`remove ${others.join(", ")} from ${sourceOf("services")}, and use other nodes for that`);
   const ports = resolveSettings(portTable, sources);
-  const setting = OF_MEMBERS.find((name) => given(name));
+  const setting = MEMBER_SETTINGS.find((name) => given(name));
   const source = setting === undefined ? ports.given("peerPort") && ports.sourceOf("peerPort") : sourceOf(setting);
   if (source !== false) refuse(`remove ${source}, and list the other nodes in --peers`);
   if (saved !== undefined && saved.members.length > 1) {

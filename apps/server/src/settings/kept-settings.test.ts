@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { saveKept } from "./kept-settings.ts";
 import { nodeSettings } from "./node-settings.ts";
 
-test("a node that has restricted documents by a JWKS address or a hook does not start without", (t) => {
+test("a node that has restricted documents by a JWKS address or a hook does not start without that setting", (t) => {
   for (const setting of ["documentsJwksUrl", "documentsAuthenticateUrl"]) {
     const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-kept-"));
     t.after(() => fs.rmSync(dataDir, { recursive: true }));

@@ -25,7 +25,7 @@ export const NOTHING_KEPT: KeptSettings = { accessFlags: [] };
 
 interface ServiceSettings {
   readonly services: readonly string[];
-  readonly ofService: ReadonlyMap<string, object>;
+  readonly serviceSettings: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
 }
 
@@ -70,7 +70,7 @@ export function withKept<S extends ServiceSettings>(settings: S, kept: KeptSetti
  * @throws ServerError if a kept flag is missing for a service that the node runs.
  */
 function accessFlagsOf(
-  { services, ofService }: ServiceSettings,
+  { services, serviceSettings }: ServiceSettings,
   kept: KeptSettings,
   source: string,
 ): readonly string[] {
@@ -80,7 +80,7 @@ function accessFlagsOf(
   });
   for (const { name, setting } of all) {
     const flag = `--${kebab(setting)}`;
-    if (Reflect.get(ofService.get(name)!, setting) !== "") flags.add(flag);
+    if (Reflect.get(serviceSettings.get(name)!, setting) !== "") flags.add(flag);
     else if (flags.has(flag)) {
       const remedy = `give it, or open ${name} to every client by removing the flag and the checksum from ${KEPT_FILE.name} on each member`;
       const reason = `${flag} is missing, and ${source} requires it: ${remedy}`;

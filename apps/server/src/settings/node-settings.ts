@@ -49,7 +49,7 @@ export interface CompleteSettings extends NodeSettings, Certificates {
    */
   readonly peerListener?: Address | undefined;
   /** The settings of each service, by its name. */
-  readonly ofService: ReadonlyMap<string, object>;
+  readonly serviceSettings: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
   /** The cluster that has just accepted this node. The node saves it to disk when it starts, and founds no other. */
   readonly joinedCluster?: SavedCluster;
@@ -86,13 +86,13 @@ const CERTIFICATE_FILES: readonly FileSetting[] = [
 
 /**
  * Resolves and validates a node's settings from flags, environment variables and the configuration file.
- * @param ofOriginal - Settings that Quorate's own flags cannot express. They come from etcd's or ZooKeeper's configuration, or
+ * @param overrides - Settings that Quorate's own flags cannot express. They come from etcd's or ZooKeeper's configuration, or
  *   from the options of a node inside an application.
  * @throws ServerError that names the first invalid setting.
  */
 export function nodeSettings(
   sources: Sources,
-  ofOriginal: Partial<Pick<CompleteSettings, "listeners" | "hostTls" | "peerTls" | "host" | "peerListener">> = {},
+  overrides: Partial<Pick<CompleteSettings, "listeners" | "hostTls" | "peerTls" | "host" | "peerListener">> = {},
 ): CompleteSettings {
   checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
@@ -107,32 +107,32 @@ export function nodeSettings(
   const clusterIdentity = saved === undefined && given("cluster") ? readAdmissionState(dataDir)?.cluster : undefined;
   const isFounder = saved === undefined && (values.join.length === 0 || clusterIdentity !== undefined);
   const portOf = readPorts(resolved, sources);
-  const { peerListener } = ofOriginal;
-  const alone = { name: values.name, host: peerListener?.host ?? ofOriginal.host ?? values.host, port: portOf(PEER) };
+  const { peerListener } = overrides;
+  const alone = { name: values.name, host: peerListener?.host ?? overrides.host ?? values.host, port: portOf(PEER) };
   // No other member ever dials a node that runs alone, so loopback will do if it listens on all addresses, as in a container.
   const own = values.join.length === 0 && isAnyAddress(alone.host) ? { ...alone, host: "127.0.0.1" } : alone;
   const cluster = values.cluster.length === 0 ? [own] : values.cluster;
   // A node with listeners of its own may be known to the others under another port, as it is behind NAT.
-  checkMembership(resolved, cluster, (ofOriginal.listeners ?? peerListener) === undefined ? alone.port : undefined);
+  checkMembership(resolved, cluster, (overrides.listeners ?? peerListener) === undefined ? alone.port : undefined);
   checkJoinAs(resolved, alone.port, saved === undefined && values.join.length === 0);
   checkTimes(resolved);
-  const [lonely] = servicesForOneNode(values.services, sources);
-  if (lonely !== undefined && cluster.length > 1) {
-    const reason = `${lonely} runs only on a single node with these settings, but the cluster has ${cluster.length}: leave it out of --services, and give it nodes of its own`;
+  const [singleNodeService] = servicesForOneNode(values.services, sources);
+  if (singleNodeService !== undefined && cluster.length > 1) {
+    const reason = `${singleNodeService} runs only on a single node with these settings, but the cluster has ${cluster.length}: leave it out of --services, and give it nodes of its own`;
     throw new ServerError({ code: "settings", reason });
   }
-  const ofService = new Map(
+  const serviceSettings = new Map(
     catalogue.map((service) => [service.name, resolveSettings(service.settings, sources).values]),
   );
-  const isServer = (ofOriginal.listeners ?? peerListener) === undefined;
+  const isServer = (overrides.listeners ?? peerListener) === undefined;
   const hasOthers = values.join.length > 0 || (isServer ? given("cluster") : cluster.length > 1);
   const settings: CompleteSettings = {
     ...values,
     cluster,
     founders: clusterIdentity?.founders ?? cluster.map((member) => member.name),
     // etcd's and ZooKeeper's own settings say that a majority founds the cluster, and that a cluster may grow from one.
-    founding: ofOriginal.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
-    foundsAlone: ofOriginal.listeners === undefined && !hasOthers,
+    founding: overrides.listeners !== undefined ? "majority" : isServer && hasOthers ? "init" : "all",
+    foundsAlone: overrides.listeners === undefined && !hasOthers,
     membership: isFounder ? "founder" : "joining",
     given: {
       ...(given("cluster") ? { cluster } : {}),
@@ -142,12 +142,12 @@ export function nodeSettings(
     },
     independence,
     portOf,
-    ofService,
+    serviceSettings,
     kept: NOTHING_KEPT,
     clientTls: readClientTls(resolved),
     peerTls: readPeerTls(resolved, name),
     certificateFiles: CERTIFICATE_FILES.map((file) => values[file]).filter((file) => file !== ""),
-    ...ofOriginal,
+    ...overrides,
   };
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);

@@ -11,7 +11,7 @@ import { Authority } from "@quorate/testkit/authority";
 import { catalogue } from "../catalogue.ts";
 import { saveCluster } from "../members/saved-cluster.ts";
 import { HTTP, PEER } from "../ports.ts";
-import { openDoors } from "./exposure.ts";
+import { exposureWarnings } from "./exposure.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, settingTable, variableOf } from "./table.ts";
@@ -53,7 +53,7 @@ function refusedNode(flags: object, environment: Record<string, string> = {}): s
   return refusal(() => nodeSettings({ flags: { ...base, ...flags }, environment, file: undefined }));
 }
 
-test("a setting has the same name everywhere", () => {
+test("a setting's flag and variable are derived from its name", () => {
   assert.equal(kebab("peerTrustedCaFile"), "peer-trusted-ca-file");
   assert.equal(variableOf("electionMs"), "QUORATE_ELECTION_MS");
 });
@@ -220,16 +220,16 @@ test("beyond this machine clients need certificates too, unless a flag opens the
   const open = { ...files, host: "10.0.0.1", services: "etcd" };
   assert.match(refusedNode(open), /: give --trusted-ca-file and --client-cert-auth \(or --allow-/);
   const read = (more: object) => nodeSettings({ ...nowhere, flags: { ...base, ...open, ...more } });
-  assert.deepEqual(openDoors(read({ clientCertAuth: true })), []);
-  assert.deepEqual(openDoors(read({ allowAnonymous: true })), [
+  assert.deepEqual(exposureWarnings(read({ clientCertAuth: true })), []);
+  assert.deepEqual(exposureWarnings(read({ allowAnonymous: true })), [
     "clients need no certificate: every host that reaches 10.0.0.1 can read and write all data",
   ]);
   const plain = { ...nowhere, flags: { ...base, host: "10.0.0.1", insecure: true } };
-  assert.equal(openDoors(nodeSettings(plain)).length, 2);
-  assert.deepEqual(openDoors(nodeSettings({ ...nowhere, flags: { ...base, insecure: true } })), []);
+  assert.equal(exposureWarnings(nodeSettings(plain)).length, 2);
+  assert.deepEqual(exposureWarnings(nodeSettings({ ...nowhere, flags: { ...base, insecure: true } })), []);
 });
 
-test("certificates come in full sets", () => {
+test("a certificate flag needs the other flags of its set", () => {
   assert.match(refusedNode({ certFile: "c.pem" }), /TLS for clients also needs --key-file/);
   assert.match(
     refusedNode({ peerKeyFile: "k.pem" }),
@@ -258,7 +258,7 @@ test("all services can be selected at once, and each has its own settings", () =
     settings.services,
     catalogue.map(({ name }) => name),
   );
-  assert.deepEqual(settings.ofService.get("etcd"), {
+  assert.deepEqual(settings.serviceSettings.get("etcd"), {
     authTokenTtl: 300,
     bcryptCost: 10,
     maxConcurrentStreams: 2 ** 31 - 1,

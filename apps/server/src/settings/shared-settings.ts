@@ -16,14 +16,14 @@ const VALUE_LENGTH = 64;
 type AccessSettings = Pick<CompleteSettings, "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators">;
 
 export function sharedSettings(
-  settings: Pick<CompleteSettings, "services" | "ofService" | "compared"> & Partial<AccessSettings>,
+  settings: Pick<CompleteSettings, "services" | "serviceSettings" | "compared"> & Partial<AccessSettings>,
 ): readonly SharedSetting[] {
-  const { services, ofService, compared = [] } = settings;
+  const { services, serviceSettings, compared = [] } = settings;
   const shared = [...compared, ...accessOf(settings)].map(({ name, value, isFixed }) => {
     return { name, value: shortened(value), isFixed };
   });
   for (const service of servicesNamed(services)) {
-    const values = ofService.get(service.name)!;
+    const values = serviceSettings.get(service.name)!;
     const fixed = service.fixedSettings?.(values) ?? {};
     for (const [name, value] of Object.entries(fixed)) {
       shared.push({ name, value: shortened(value), isFixed: true });

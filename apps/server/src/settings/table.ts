@@ -17,7 +17,14 @@ import {
   wholeNumber,
 } from "@quorate/service/settings";
 
-import { catalogue, engineChoices, parseEngines, parseServices, serviceChoices, USUAL_SERVICES } from "../catalogue.ts";
+import {
+  catalogue,
+  engineChoices,
+  parseEngines,
+  parseServices,
+  serviceChoices,
+  DEFAULT_SERVICES,
+} from "../catalogue.ts";
 import { isAnyAddress, NODE_NAME, parseCluster } from "../members/members.ts";
 import { LAST_PORT_BASE, NODE_PORTS } from "../ports.ts";
 
@@ -145,7 +152,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
     argument: "<list>",
     description: `services to run: ${serviceChoices()}, or all`,
     allowed: `all, or a comma-separated list of ${serviceChoices()} without duplicates`,
-    fallback: USUAL_SERVICES,
+    fallback: DEFAULT_SERVICES,
     parse: (value) => {
       const services = parseServices(Array.isArray(value) ? value : split(String(value)));
       return services === undefined ? { reason: "" } : { value: services };

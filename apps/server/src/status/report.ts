@@ -10,7 +10,7 @@ import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { Availability } from "./availability.ts";
-import { CertificateEnds } from "./certificate-ends.ts";
+import { CertificateExpiry } from "./certificate-expiry.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
 import { Resources } from "./resources.ts";
 import { observeSizes } from "./size-metrics.ts";
@@ -35,7 +35,7 @@ type ReportedSettings = Pick<
 export class Reporter {
   phase: Phase = "starting";
   readonly availability: Availability;
-  readonly certificates: CertificateEnds;
+  readonly certificates: CertificateExpiry;
   readonly resources: Resources;
   private readonly syncs = new RecentSyncs();
   private readonly node: Node;
@@ -63,7 +63,7 @@ export class Reporter {
     this.services = supervisor.services;
     this.supervisor = supervisor;
     this.availability = new Availability(node);
-    this.certificates = new CertificateEnds(node);
+    this.certificates = new CertificateExpiry(node);
     this.resources = new Resources(node, settings.dataDir, () => this.sizes().values());
     node.metrics.syncListeners.add(this.syncs.add);
     observeSizes(node, () => this.sizes());

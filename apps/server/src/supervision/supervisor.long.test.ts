@@ -50,7 +50,7 @@ test("a service that throws starts again from the disk", async (t) => {
   assert.match(metrics, /^quorate_service_failures_total\{service="chubby"\} 0$/m);
 });
 
-test("a timer of a gateway that throws fails its service alone", async (t) => {
+test("an error in a gateway's timer fails only that service", async (t) => {
   const { get, serves } = await start(t, "etcd,chubby");
   const onTick = t.mock.method(CellServer.prototype, "onTick");
   onTick.mock.mockImplementationOnce(() => assert.fail("a bug"));

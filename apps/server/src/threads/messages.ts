@@ -67,7 +67,7 @@ export interface ServiceMethods {
   listen(): Promise<Readonly<Record<string, Address>>>;
   close(graceMs: number): Promise<void>;
   stats(): Promise<ThreadStats>;
-  separate(addresses: readonly string[]): Promise<void>;
+  partitionFrom(addresses: readonly string[]): Promise<void>;
   operate(path: string, body: unknown): Promise<OperationOutcome>;
   /** Opens the service's own data for a backup. A node writes one backup at a time, so the calls below need no id. */
   openBackup(mayBeStale: boolean): Promise<Omit<OwnBackup, "pieces"> | string>;

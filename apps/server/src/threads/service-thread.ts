@@ -8,7 +8,7 @@ import { getHeapStatistics } from "node:v8";
 import { Worker } from "node:worker_threads";
 
 import { atMost } from "@quorate/calls";
-import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
+import { Channel, type Remote, HostError, type ThreadProcesses } from "@quorate/host";
 import { endThread } from "@quorate/host/end-thread";
 import { threadArguments } from "@quorate/host/thread-arguments";
 import { type AcceptUpgrade, json, type Route } from "@quorate/http";
@@ -65,7 +65,7 @@ export async function pauseServiceThreads(gate: SharedArrayBuffer): Promise<void
 class ServiceThread {
   private readonly name: string;
   private readonly worker: Worker;
-  private readonly far: Far<ServiceMethods>;
+  private readonly remote: Remote<ServiceMethods>;
   private readonly processes: ThreadProcesses;
   private readonly tunnel: Tunnel;
   private readonly terminate: () => Promise<void>;
@@ -87,13 +87,13 @@ class ServiceThread {
       resourceLimits: { maxOldGenerationSizeMb: heapBytes / 2 ** 20, maxYoungGenerationSizeMb: YOUNG_MB },
     });
     const channel = new Channel({ port: this.worker, errors: ERRORS, onError: fail });
-    this.far = channel.far();
+    this.remote = channel.remote();
     threads.add(channel);
     this.terminate = () => endThread(this.worker, (gate) => channel.pause(gate));
     this.tunnel = new Tunnel(channel);
     this.processes = node.hostThread({ channel, onFailure: fail, onStopped: () => void this.end() });
     const stopRenewing =
-      tls instanceof RenewableTls ? tls.onRenewed(() => this.far.tell("renewTls", plainTls(tls))) : undefined;
+      tls instanceof RenewableTls ? tls.onRenewed(() => this.remote.tell("renewTls", plainTls(tls))) : undefined;
     let cause: Error = new HostError({ code: "stopped" });
     this.worker.on("error", (error: Error) => (cause = explained(error)));
     this.worker.once("exit", () => {
@@ -108,20 +108,20 @@ class ServiceThread {
   }
 
   async prepare(): Promise<RunningService> {
-    const { far, name, processes } = this;
-    const { operations, routes, upgrades, hasBackup } = await far.call("prepare").catch(async (error: unknown) => {
+    const { remote, name, processes } = this;
+    const { operations, routes, upgrades, hasBackup } = await remote.call("prepare").catch(async (error: unknown) => {
       this.isClosed = true;
       await this.terminate();
       throw error;
     });
     this.isPrepared = true;
     return {
-      listen: () => far.call("listen"),
+      listen: () => remote.call("listen"),
       close: (graceMs) => (this.closing ??= this.close(graceMs)),
       refresh: () => this.refresh(),
       stats: () => this.latest.stats,
       linkProblems: () => this.latest.linkProblems,
-      separate: (addresses) => far.call("separate", addresses),
+      partitionFrom: (addresses) => remote.call("partitionFrom", addresses),
       size: () => this.latest.size,
       stall: () => {
         if (processes.busyMs < STALLED_MS) return this.latest.stall;
@@ -135,15 +135,15 @@ class ServiceThread {
   }
 
   private async openBackup(mayBeStale: boolean): Promise<OwnBackup | string> {
-    const { far } = this;
-    const opened = await far.call("openBackup", mayBeStale);
+    const { remote } = this;
+    const opened = await remote.call("openBackup", mayBeStale);
     if (typeof opened === "string") return opened;
     const pieces: OwnBackup["pieces"] = {
       [Symbol.asyncIterator]: () => pieces,
-      next: () => far.call("nextPiece"),
+      next: () => remote.call("nextPiece"),
       return: async () => {
         // The call fails only if the thread has exited, which has closed the backup too.
-        await far.call("closeBackup").catch(() => {});
+        await remote.call("closeBackup").catch(() => {});
         return { done: true, value: undefined };
       },
     };
@@ -151,7 +151,7 @@ class ServiceThread {
   }
 
   private async refresh(): Promise<string> {
-    this.refreshing ??= Promise.all([this.processes.poll(), this.far.call("stats")])
+    this.refreshing ??= Promise.all([this.processes.poll(), this.remote.call("stats")])
       .then(([, stats]) => (this.latest = stats))
       .catch(() => {})
       .finally(() => (this.refreshing = undefined));
@@ -161,7 +161,7 @@ class ServiceThread {
 
   private operate(path: string): Operation["run"] {
     return (body) => {
-      return this.far.call("operate", path, body).catch((error: unknown) => {
+      return this.remote.call("operate", path, body).catch((error: unknown) => {
         if (this.worker.threadId !== -1) throw error;
         return refused(504, "stopped", this.stoppedReason);
       });
@@ -172,7 +172,7 @@ class ServiceThread {
     return async (request) => {
       const id = ++this.streams;
       const { method, url, headers } = request;
-      const answer = this.far.call("answer", { path, id, request: { method, url, headers } });
+      const answer = this.remote.call("answer", { path, id, request: { method, url, headers } });
       const body = request.pipe(this.tunnel.open(id));
       request.once("error", () => body.destroy());
       try {
@@ -195,14 +195,14 @@ class ServiceThread {
       const id = ++this.streams;
       const remote = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort };
       const request = { method, url, headers };
-      this.far.tell("upgrade", { path, id, request, remote, head: new Uint8Array(head) });
+      this.remote.tell("upgrade", { path, id, request, remote, head: new Uint8Array(head) });
       this.tunnel.connect(id, socket);
     };
   }
 
   private async close(graceMs: number): Promise<void> {
     try {
-      await atMost(graceMs + CLOSE_MS, this.far.call("close", graceMs));
+      await atMost(graceMs + CLOSE_MS, this.remote.call("close", graceMs));
     } catch (error) {
       // Ignore the error if the thread has exited, because everything in it is closed then.
       if (this.worker.threadId !== -1) throw error;

@@ -61,7 +61,7 @@ channel.serve<ServiceMethods>({
     size: service.size?.(),
     metrics: await node.metrics.registry.metrics(),
   }),
-  separate: async (addresses) => service.separate?.(addresses),
+  partitionFrom: async (addresses) => service.partitionFrom?.(addresses),
   operate: (path, body) => service.operations!.find((each) => each.path === path)!.run(body),
   openBackup: async (mayBeStale) => {
     const opened = await service.openBackup!(mayBeStale);

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 
-import type { Channel, Far } from "@quorate/host";
+import type { Channel, Remote } from "@quorate/host";
 
 interface TunnelMethods {
   /**
@@ -30,7 +30,7 @@ interface End {
 const WINDOW_BYTES = 128 << 10;
 
 export class Tunnel {
-  private readonly far: Far<TunnelMethods>;
+  private readonly remote: Remote<TunnelMethods>;
   private readonly ends = new Map<number, End>();
   /**
    * The writes from this turn of the event loop. They are sent as one batch, because a message to another thread costs
@@ -40,7 +40,7 @@ export class Tunnel {
 
   constructor(channel: Channel) {
     const { ends } = this;
-    this.far = channel.far();
+    this.remote = channel.remote();
     channel.serve<TunnelMethods>({
       streamData: (ids, lengths, bytes) => {
         let at = 0;
@@ -62,7 +62,7 @@ export class Tunnel {
 
   /** Opens one end of a stream. The other thread opens the other end with the same id. */
   open(id: number): Duplex {
-    const { far, ends } = this;
+    const { remote, ends } = this;
     let unconfirmed = 0;
     const write = (bytes: Buffer, onSent: () => void): void => {
       const part = bytes.subarray(0, WINDOW_BYTES);
@@ -75,7 +75,7 @@ export class Tunnel {
         else write(bytes.subarray(part.length), onSent);
       };
       this.flush();
-      far.call("streamReady", id).then(goOn, () => stream.destroy());
+      remote.call("streamReady", id).then(goOn, () => stream.destroy());
     };
     const stream: Duplex = new Duplex({
       read: () => {
@@ -85,14 +85,14 @@ export class Tunnel {
       write: (bytes: Buffer, _encoding, done) => write(bytes, done),
       final: (done) => {
         this.flush();
-        far.tell("streamEnd", id);
+        remote.tell("streamEnd", id);
         done();
       },
       destroy: (_error, done) => {
         ends.delete(id);
         end.onRead?.();
         this.flush();
-        if (!stream.writableFinished || !stream.readableEnded) far.tell("streamAbort", id);
+        if (!stream.writableFinished || !stream.readableEnded) remote.tell("streamAbort", id);
         done(null);
       },
     });
@@ -135,6 +135,6 @@ export class Tunnel {
     let at = 0;
     for (const [, part] of writes) at += part.copy(bytes, at);
     const ids = writes.map(([id]) => id);
-    this.far.tell("streamData", ids, lengths, bytes);
+    this.remote.tell("streamData", ids, lengths, bytes);
   }
 }

@@ -12,10 +12,10 @@ interface Numbers extends Vocabulary {
   Record: number;
 }
 
-test("the disk is stalled after three seconds without a completed write, which a pause of the process is not", (t) => {
+test("the disk is stalled after three seconds without a completed write, not counting pauses of the process", (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
-  let place = 0;
+  let logPosition = 0;
   const ignore = (): void => {};
   const driver = new Driver<Numbers>({
     self: "a",
@@ -23,7 +23,7 @@ test("the disk is stalled after three seconds without a completed write, which a
     process: { onStart: ignore, onMessage: (ctx, _from, records) => void (records > 0 && ctx.persist(0)) },
     messages: uint,
     records: uint,
-    log: { append: () => ++place, flush: ignore, checkpoint: ignore },
+    log: { append: () => ++logPosition, flush: ignore, checkpoint: ignore },
     transport: { send: ignore },
     turn: { whenDrained: ignore, atEnd: ignore },
     onOutput: ignore,

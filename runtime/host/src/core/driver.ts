@@ -114,8 +114,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private readonly options: DriverOptions<V>;
   private readonly timers: Timers<V["Timer"]>;
   private readonly writer = new Writer();
-  private readonly aside = new Writer();
-  private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
+  private readonly placeholderWriter = new Writer();
+  private readonly pending = new PendingMap<RequestId, (response: V["Response"]) => void>();
   private requests: RequestId = 0;
   /** How many records the process has persisted since its start. */
   private persisted: Position = 0;
@@ -125,7 +125,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    */
   private durable: Position = 0;
   /** Positions in the node's write-ahead log of this process's records that are not yet durable. */
-  private places: number[] = [];
+  private logPositions: number[] = [];
   /** How long those records have waited since the disk last completed a write. Each step brings it up to date. */
   private waitedMs = 0;
   private readonly held = new HeldEffects<Held<V>>();
@@ -140,10 +140,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private readonly waiting: { readonly id: RequestId; readonly request: V["Request"] }[] = [];
   private stopped = false;
   /** The messages that arrived between {@link defer} and {@link start}. Undefined at all other times. */
-  private early: { readonly from: NodeId; readonly message: V["Message"] }[] | undefined;
+  private deferred: { readonly from: NodeId; readonly message: V["Message"] }[] | undefined;
   private readonly idle = (): void => this.onIdle();
   private readonly flush = (): void => {
-    if (this.places.length > 0) this.options.log.flush();
+    if (this.logPositions.length > 0) this.options.log.flush();
   };
 
   constructor(options: DriverOptions<V>) {
@@ -167,7 +167,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    * rejected.
    */
   defer(): void {
-    if (!this.stopped) this.early ??= [];
+    if (!this.stopped) this.deferred ??= [];
   }
 
   /**
@@ -178,12 +178,12 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (this.stopped) return;
     // If the process starts under a different id than it was created with, drop the queued messages. They were
     // addressed to the old id.
-    const early = self === this.self ? (this.early ?? []) : [];
-    this.early = undefined;
+    const deferred = self === this.self ? (this.deferred ?? []) : [];
+    this.deferred = undefined;
     this.self = self;
     this.running = true;
     this.step((process) => process.onStart(this));
-    for (const { from, message } of early) {
+    for (const { from, message } of deferred) {
       try {
         this.receive(from, message);
       } catch {
@@ -199,7 +199,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.timers.clear();
     this.held.clear();
     this.waiting.length = 0;
-    this.early = undefined;
+    this.deferred = undefined;
   }
 
   /**
@@ -208,18 +208,18 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    */
   stop(): void {
     this.abandon();
-    for (const id of this.asked.keys()) this.answer(id, this.options.stopped);
+    for (const id of this.pending.keys()) this.answer(id, this.options.stopped);
   }
 
   /** Sends a request to the process; `onResponse` is called once. Returns the request's id. */
   request(request: V["Request"], onResponse: (response: V["Response"]) => void): RequestId {
     const id = ++this.requests;
-    const canWait = this.early !== undefined && this.waiting.length < MAX_DEFERRED;
+    const canWait = this.deferred !== undefined && this.waiting.length < MAX_DEFERRED;
     if (!this.running && !canWait) {
       onResponse(this.options.stopped);
       return id;
     }
-    this.asked.set(id, onResponse);
+    this.pending.set(id, onResponse);
     if (this.busy || canWait) this.waiting.push({ id, request });
     else this.ask(id, request);
     return id;
@@ -230,7 +230,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    * otherwise leak.
    */
   forget(id: RequestId): void {
-    this.asked.delete(id);
+    this.pending.delete(id);
   }
 
   private ask(id: RequestId, request: V["Request"]): void {
@@ -249,7 +249,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    */
   receive(from: NodeId, message: V["Message"]): void {
     if (!this.running) {
-      if (this.early !== undefined && this.early.length < MAX_DEFERRED) this.early.push({ from, message });
+      if (this.deferred !== undefined && this.deferred.length < MAX_DEFERRED) this.deferred.push({ from, message });
       return;
     }
     this.begin();
@@ -268,15 +268,15 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   /**
-   * Called when the shared log is durable up to `place`. Releases the effects that were waiting for those records, and
+   * Called when the shared log is durable up to `logPosition`. Releases the effects that were waiting for those records, and
    * then tells the process.
    */
-  onDurable(place: number): void {
-    const { places } = this;
+  onDurable(logPosition: number): void {
+    const { logPositions } = this;
     let count = 0;
-    while (count < places.length && places[count]! <= place) count++;
+    while (count < logPositions.length && logPositions[count]! <= logPosition) count++;
     if (count === 0 || this.stopped) return;
-    places.splice(0, count);
+    logPositions.splice(0, count);
     this.durable += count;
     this.waitedMs = 0;
     this.busy = true;
@@ -295,13 +295,15 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   persist(record: V["Record"]): Position {
-    const { writer, aside, options } = this;
+    const { writer, placeholderWriter, options } = this;
     writer.length = 0;
-    aside.length = 0;
+    placeholderWriter.length = 0;
     options.records.write(writer, record);
     const placeholder = options.placeholderOf?.(record);
-    if (placeholder !== undefined) options.records.write(aside, placeholder);
-    this.places.push(options.log.append(options.group, writer.view(), aside.view(), options.isHint?.(record)));
+    if (placeholder !== undefined) options.records.write(placeholderWriter, placeholder);
+    this.logPositions.push(
+      options.log.append(options.group, writer.view(), placeholderWriter.view(), options.isHint?.(record)),
+    );
     return ++this.persisted;
   }
 
@@ -359,7 +361,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   private begin(): void {
     const now = performance.now();
-    if (this.places.length > 0) this.waitedMs += Math.min(now - this.now, MAX_GAP_MS);
+    if (this.logPositions.length > 0) this.waitedMs += Math.min(now - this.now, MAX_GAP_MS);
     this.now = now;
     this.busy = true;
     if (this.idleDue) return;
@@ -430,9 +432,9 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   private answer(request: RequestId, response: V["Response"]): void {
-    const onResponse = this.asked.get(request);
+    const onResponse = this.pending.get(request);
     if (onResponse === undefined) return;
-    this.asked.delete(request);
+    this.pending.delete(request);
     try {
       onResponse(response);
     } catch (error) {

@@ -82,8 +82,8 @@ export class HostedProcess<V extends Vocabulary> {
     await this.files?.close();
   }
 
-  onDurable(place: number): void {
-    this.driver.onDurable(place);
+  onDurable(logPosition: number): void {
+    this.driver.onDurable(logPosition);
   }
 
   unreachable(peer: NodeId): void {

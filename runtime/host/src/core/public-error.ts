@@ -80,7 +80,7 @@ function ofServer(cause: ServerError): Error {
   // A node wraps an error of its disk or its ports to add advice. The code should still say what has failed.
   const inner = cause.cause === undefined ? undefined : publicError(cause.cause);
   if (inner instanceof QuorateError) return new QuorateError(inner.code, message, inner.outcome, options);
-  if (data.code === "passing") return new QuorateError("unavailable", message, "never", options);
+  if (data.code === "transient") return new QuorateError("unavailable", message, "never", options);
   if (data.code === "node" || data.code === "removed") return new QuorateError("refused", message, "never", options);
   return typeof data.value === "number" ? new RangeError(message, options) : new TypeError(message, options);
 }

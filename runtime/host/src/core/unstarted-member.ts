@@ -9,16 +9,16 @@ import type { NodeId } from "@quorate/kernel";
 /**
  * Prefix of the placeholder name for a member that was added by address only. No real node's name can begin with it.
  */
-const MARK = "~";
+const PREFIX = "~";
 
 /**
  * Returns the placeholder name for a member that was added by address only. `id` must be unique, even among removed
  * members.
  */
 export function unstartedMember(id: string): NodeId {
-  return MARK + id;
+  return PREFIX + id;
 }
 
 export function isUnstartedMember(node: NodeId): boolean {
-  return node.startsWith(MARK);
+  return node.startsWith(PREFIX);
 }

@@ -83,7 +83,7 @@ class BlockLog implements MemberLog {
   /** Wakes the checkpoint writer when it is waiting for a block to become durable. */
   private wake: (() => void) | undefined;
   /** True once the log has failed or been closed. It writes nothing after that. */
-  private isOver = false;
+  private isClosed = false;
 
   constructor(storage: Storage, listener: Parameters<OpenLog>[0]) {
     this.storage = storage;
@@ -142,7 +142,7 @@ class BlockLog implements MemberLog {
   async close(): Promise<void> {
     this.flush();
     await this.writing;
-    this.isOver = true;
+    this.isClosed = true;
     this.wake?.();
     await this.writing;
     await this.storage.close?.();
@@ -150,7 +150,7 @@ class BlockLog implements MemberLog {
 
   private get hasWork(): boolean {
     const isDue = this.queue.length > 0 || this.filling.length > 0 || this.obsoleteBefore > 0;
-    return isDue && !this.isOver;
+    return isDue && !this.isClosed;
   }
 
   /** Adds an entry to the current block, and returns that block's index. */
@@ -162,7 +162,7 @@ class BlockLog implements MemberLog {
   }
 
   private cut(): void {
-    this.queue.push(seal(this.next++, this.filling.view()));
+    this.queue.push(encodeBlock(this.next++, this.filling.view()));
     this.filling.length = 0;
   }
 
@@ -205,7 +205,7 @@ class BlockLog implements MemberLog {
   /** Appends a checkpoint's records to the log. Resolves to false if the log fails or closes before the last one. */
   private async writePieces({ group, begin, items }: PendingCheckpoint): Promise<boolean> {
     let sliceEndMs = performance.now() + SLICE_MS;
-    while (!this.isOver) {
+    while (!this.isClosed) {
       const item = items.next();
       if (item.done === true) return true;
       if (item.value instanceof Promise) {
@@ -226,7 +226,7 @@ class BlockLog implements MemberLog {
     this.needs.set(group, begin);
     const keepFrom = Math.min(...this.needs.values());
     await this.durable(this.put({ type: "commit", group, begin, keepFrom }));
-    if (this.isOver) return;
+    if (this.isClosed) return;
     source.completed?.();
     this.obsoleteBefore = keepFrom;
     this.flush();
@@ -235,15 +235,15 @@ class BlockLog implements MemberLog {
   /** Resolves when the block with this index is durable, or when the log has failed or closed. */
   private async durable(index: number): Promise<void> {
     this.flush();
-    while (this.durablePosition < index && !this.isOver) {
+    while (this.durablePosition < index && !this.isClosed) {
       await new Promise<void>((resolve) => (this.wake = resolve));
     }
   }
 
   /** Stops the log for good, because after a failure nobody knows what the storage contains. */
   private fail(error: unknown): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.wake?.();
     this.listener.onFailure(error);
   }
@@ -285,7 +285,7 @@ class Replay {
  * Builds a block from the format byte, a checksum and the entries. The checksum covers the index too, so a block stored
  * under the wrong index is detected.
  */
-function seal(index: number, entries: Uint8Array): Uint8Array {
+function encodeBlock(index: number, entries: Uint8Array): Uint8Array {
   const block = new Uint8Array(5 + entries.length);
   block[0] = FORMAT;
   new DataView(block.buffer).setUint32(1, checksumOf(index, entries));

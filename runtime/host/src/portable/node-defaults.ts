@@ -51,7 +51,7 @@ export function tcpTransport(settings: Settings): Transport {
     async open({ name, receive }) {
       links = new TcpLinks({
         identity: { node: name, clusterToken: portableToken(settings), run: "" },
-        // `Sessions`, the layer above, checks the sender of each frame, so every connection is open at once.
+        // `PeerSessions`, the layer above, checks the sender of each frame, so every connection is open at once.
         gateOf: () => ({ run: "", isOpen: true }),
         settings: () => [],
         listen,

@@ -31,7 +31,7 @@ import { ADMISSION, errorOf, HostedAdmission, newRun, NON_MEMBER } from "../core
 import { isJoining } from "../core/membership.ts";
 import type { MemberLog, OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";
-import { Sessions } from "./sessions.ts";
+import { PeerSessions } from "./sessions.ts";
 
 export interface PortableNodeOptions {
   readonly name: NodeId;
@@ -72,7 +72,7 @@ export class PortableNode {
   private readonly hosted = new Map<number, Hosted>();
   private readonly groups: Group<unknown>[] = [];
   private readonly run = newRun();
-  private readonly sessions: Sessions;
+  private readonly sessions: PeerSessions;
   private readonly warnings: PeerWarnings;
   private admission: HostedAdmission | undefined;
   /**
@@ -119,7 +119,7 @@ export class PortableNode {
     this.name = name;
     this.options = options;
     this.warnings = new PeerWarnings((peer, text) => logger.warn({ peer }, text));
-    this.sessions = new Sessions({
+    this.sessions = new PeerSessions({
       run: this.run,
       send: (to, frame) => this.send(to, frame),
       onMessage: (from, id, reader) => {

@@ -4,11 +4,11 @@ import { test } from "node:test";
 import type { PeerStatus } from "@quorate/consensus/admission";
 import { text } from "@quorate/kernel";
 
-import { Sessions } from "./sessions.ts";
+import { PeerSessions } from "./sessions.ts";
 
 test("a frame of version 5 is written and read as in the stored samples, and another version is refused", () => {
   const seen: string[] = [];
-  const sessions = new Sessions({
+  const sessions = new PeerSessions({
     run: "r1",
     send: (_, frame) => seen.push(Buffer.from(frame).toString("hex")),
     onMessage: (from, group, reader) => seen.push(`${from} ${group} ${text.read(reader)}`),

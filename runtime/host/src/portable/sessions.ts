@@ -47,7 +47,7 @@ export interface SessionsOptions {
   readonly onMessage: (from: NodeId, group: number, reader: Reader) => void;
 }
 
-export class Sessions implements SharedTransport {
+export class PeerSessions implements SharedTransport {
   private readonly options: SessionsOptions;
   private sessions = new Map<NodeId, Session>();
   private readonly writer = new Writer();

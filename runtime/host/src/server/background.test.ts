@@ -15,6 +15,6 @@ test("background work takes a fifth of the time while one group is busy", () => 
   assert.equal(pauseAfter([BUSY], 2), 8);
 });
 
-test("a group is not idle because a long slice has blocked it, and the pause is limited", () => {
+test("a group that a long slice has blocked still counts as busy, and the pause has an upper limit", () => {
   assert.equal(pauseAfter([{ idleMs: 1001 }], 1000), 20);
 });

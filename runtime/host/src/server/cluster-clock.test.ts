@@ -20,7 +20,7 @@ function clockWith(ownAheadMs: number, ...peersAheadMs: readonly number[]) {
   return { clock, machine };
 }
 
-test("one wrong clock of three, four or five has no effect, and is the one that is named", () => {
+test("one wrong clock of three, four or five has no effect, and is reported as wrong", () => {
   for (const size of [3, 4, 5]) {
     for (let wrong = 0; wrong < size; wrong++) {
       for (const errorMs of [HOUR_MS, -HOUR_MS]) {
@@ -33,12 +33,12 @@ test("one wrong clock of three, four or five has no effect, and is the one that 
   }
 });
 
-test("of two clocks the earlier one counts", () => {
+test("with two members, the cluster uses the earlier of their clocks", () => {
   assert.equal(clockWith(HOUR_MS, 0).clock.wallMs(), TRUE_MS);
   assert.equal(clockWith(0, HOUR_MS).clock.wallMs(), TRUE_MS);
 });
 
-test("a step of the own clock is outvoted before the next reading", () => {
+test("a jump of this node's clock is outvoted at once, without new readings from its peers", () => {
   const { clock, machine } = clockWith(0, 0, 0);
   machine.elapsedMs = 500;
   machine.aheadMs = HOUR_MS;

@@ -21,8 +21,8 @@ const READING_MS = 60_000;
 
 /** Lower and upper bound for a time of day, stored as offsets from this node's monotonic clock. */
 interface Bounds {
-  readonly leastMs: number;
-  readonly mostMs: number;
+  readonly minMs: number;
+  readonly maxMs: number;
 }
 
 interface Reading extends Bounds {
@@ -86,8 +86,8 @@ export class ClusterClock implements TimeSource {
     const isEcho = roundTripMs !== undefined;
     if (!isEcho && this.readings.get(peer)?.isEcho === true) return;
     const atMs = this.now();
-    const leastMs = wallMs - atMs;
-    this.readings.set(peer, { leastMs, mostMs: leastMs + (roundTripMs ?? 0), atMs, isEcho });
+    const minMs = wallMs - atMs;
+    this.readings.set(peer, { minMs, maxMs: minMs + (roundTripMs ?? 0), atMs, isEcho });
     this.median = medianOf([...this.readings.values()]);
   }
 
@@ -113,9 +113,9 @@ export class ClusterClock implements TimeSource {
 function medianOf(peers: readonly Bounds[]): Bounds {
   const middle = Math.floor(peers.length / 2);
   const sorted = (bound: keyof Bounds) => peers.map((each) => each[bound]).toSorted((a, b) => a - b);
-  return { leastMs: sorted("leastMs")[middle - 1] ?? -Infinity, mostMs: sorted("mostMs")[middle] ?? Infinity };
+  return { minMs: sorted("minMs")[middle - 1] ?? -Infinity, maxMs: sorted("maxMs")[middle] ?? Infinity };
 }
 
-function clamp(ms: number, { leastMs, mostMs }: Bounds): number {
-  return Math.min(Math.max(ms, leastMs), mostMs);
+function clamp(ms: number, { minMs, maxMs }: Bounds): number {
+  return Math.min(Math.max(ms, minMs), maxMs);
 }

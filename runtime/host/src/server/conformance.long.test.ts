@@ -72,9 +72,9 @@ class RealNode {
       {
         directory: this.directory,
         segmentBytes: 64 << 10,
-        onDurable: (place) =>
+        onDurable: (logPosition) =>
           this.report(() => {
-            if (!incarnation.over) incarnation.driver.onDurable(place);
+            if (!incarnation.over) incarnation.driver.onDurable(logPosition);
           }),
         onFailure: (error) => this.cluster.fail(error),
       },

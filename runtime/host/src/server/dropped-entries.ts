@@ -5,7 +5,7 @@ import path from "node:path";
 
 import { replaceFile } from "@quorate/storage";
 
-import type { Surroundings } from "../core/group/hosted-group.ts";
+import type { Dependencies } from "../core/group/hosted-group.ts";
 
 const DIRECTORY = "dropped";
 /**
@@ -17,7 +17,7 @@ const MAX_FILES = 100;
 /**
  * Returns a function that writes dropped entries to a file in the data directory, with one line of JSON for each entry.
  */
-export function droppedIn(dataDir: string): NonNullable<Surroundings["keepDropped"]> {
+export function droppedIn(dataDir: string): NonNullable<Dependencies["keepDropped"]> {
   return (group, { index, entries }) => {
     const directory = path.join(dataDir, DIRECTORY);
     fs.mkdirSync(directory, { recursive: true });

@@ -103,7 +103,7 @@ test("a restart restores the groups that are added again, and drops closed ones"
   assert.equal(await host(node, 2).execute(command("new")), 0);
 });
 
-test("quiet groups, and those that are switched off, do not keep the log of a busy one", async (t) => {
+test("quiet groups, and those that are switched off, do not prevent the truncation of the shared log", async (t) => {
   let node: Node | undefined;
   const directory = await directoryFor(t, async () => node?.stop());
   const members = new Map([["n1", ANY_PORT]]);

@@ -21,7 +21,7 @@ import { droppedIn } from "./dropped-entries.ts";
 import { FoundingGroup, type LoadInitialState } from "../core/group/founding-group.ts";
 import type { Group } from "../core/group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
-import { HealthWatch } from "./health/health.ts";
+import { SlownessDetector } from "./health/health.ts";
 import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
 import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
 import { otherVoters } from "../core/membership.ts";
@@ -37,7 +37,7 @@ import { QuietGroups } from "../core/group/quiet-groups.ts";
 import { standInOf } from "../core/group/records.ts";
 import { Refusals } from "./transport/refusals.ts";
 import type { NodeGroup } from "../core/group/node-group.ts";
-import { type ThreadOptions, ThreadProcesses, type ThreadSurroundings } from "./thread/thread-processes.ts";
+import { type ThreadOptions, ThreadProcesses, type ThreadDependencies } from "./thread/thread-processes.ts";
 import type { Refused } from "./transport/handshake.ts";
 import { foundingEngines, type SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
@@ -72,7 +72,7 @@ export class Node {
   private readonly admission: NodeAdmission;
   /** What the admission process has decided about each peer, by name. Every incoming message is checked against it. */
   private gates: ReadonlyMap<NodeId, PeerStatus> = new Map();
-  private readonly health: HealthWatch;
+  private readonly health: SlownessDetector;
   private readonly quorumWatch = new QuorumWatch(this);
   /** The group that may begin with a state from the application, if there is one. */
   private founding: FoundingGroup | undefined;
@@ -81,11 +81,11 @@ export class Node {
   private starting: Promise<unknown> | undefined;
   private readonly refusals = new Refusals();
   /** Forwards to the write-ahead log. Groups get this wrapper because they are created before the log is open. */
-  private readonly log: SharedLog & ThreadSurroundings["log"] = {
+  private readonly log: SharedLog & ThreadDependencies["log"] = {
     append: (group, record, placeholder, isHint) => {
-      const place = this.openLog().append(group, record, placeholder, isHint);
-      this.health.written(place);
-      return place;
+      const logPosition = this.openLog().append(group, record, placeholder, isHint);
+      this.health.written(logPosition);
+      return logPosition;
     },
     flush: () => this.openLog().flush(),
     checkpoint: (group: number, records: Parameters<Wal["checkpoint"]>[1]) => {
@@ -113,7 +113,7 @@ export class Node {
       ports: this.announced.ports,
       reported: (member) => this.gates.get(member),
     });
-    this.health = new HealthWatch(options.slowMs ?? SLOW_MS, () => performance.now());
+    this.health = new SlownessDetector(options.slowMs ?? SLOW_MS, () => performance.now());
     this.logger = options.logger ?? createLogger(options.name, "silent");
     this.warnings = new PeerWarnings((from, text, cause) => {
       this.logger.warn(cause === undefined ? { from } : { from, err: cause }, text);
@@ -245,8 +245,8 @@ export class Node {
   }
 
   /** Simulates a network partition for tests: drops all messages to and from exactly these members. */
-  separate(members: ReadonlySet<NodeId>): void {
-    this.transport?.separate(members);
+  partitionFrom(members: ReadonlySet<NodeId>): void {
+    this.transport?.partitionFrom(members);
     // Send the ports again, because any that were sent during the partition were dropped.
     for (const peer of this.peers.keys()) this.announced.sendTo(peer);
   }
@@ -300,7 +300,7 @@ export class Node {
 
   /** Hosts the processes of a worker thread. A `ThreadNode` in that thread adds them over the channel. */
   hostThread(options: ThreadOptions): ThreadProcesses {
-    const surroundings: ThreadSurroundings = {
+    const dependencies: ThreadDependencies = {
       node: this,
       log: this.log,
       transport: this.sender,
@@ -311,7 +311,7 @@ export class Node {
       onEvent: (event) => this.options.onEvent?.(event),
       onMembers: () => this.onMembers(),
     };
-    return new ThreadProcesses(surroundings, options);
+    return new ThreadProcesses(dependencies, options);
   }
 
   /**
@@ -425,7 +425,7 @@ export class Node {
         {
           ...(segmentBytes !== undefined && { segmentBytes }),
           standInOf: (id, record) => (this.processes.groups.has(id) ? standInOf(record) : record),
-          onDurable: (place) => this.onDurable(place),
+          onDurable: (logPosition) => this.onDurable(logPosition),
           onFailure: (error) => this.fail(error),
           onCheckpointTooLarge: () => this.logger.warn("there is not enough disk space for a checkpoint: free some"),
           onSync: (durationMs) => this.metrics.synced(durationMs / 1000),
@@ -538,14 +538,14 @@ export class Node {
   }
 
   private onHealth(slow: boolean): void {
-    this.logger.warn({ slow }, slow ? "disk or event loop has become slow" : "well again");
+    this.logger.warn({ slow }, slow ? "disk or event loop has become slow" : "disk and event loop are fast again");
     this.options.onEvent?.({ group: "", note: { type: slow ? "slow" : "well" } });
     for (const group of this.groups) group.reportHealth(slow);
   }
 
-  private onDurable(place: number): void {
-    this.health.durable(place);
-    for (const each of this.processes.hosted.values()) each.onDurable(place);
+  private onDurable(logPosition: number): void {
+    this.health.durable(logPosition);
+    for (const each of this.processes.hosted.values()) each.onDurable(logPosition);
   }
 
   /** Stops all processes at once, and reports the error. */

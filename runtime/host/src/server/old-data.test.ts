@@ -46,7 +46,7 @@ async function deletedBy(t: TestContext, configuration: Configuration, fault = "
   return ALL.filter((name) => !fs.existsSync(path.join(dataDir, name)));
 }
 
-test("a member that has rejoined keeps the latest two copies of each kind", async (t) => {
+test("a member that has rejoined keeps the latest two copies of its old data, of each kind", async (t) => {
   for (const configuration of [VOTER, LEARNER]) {
     assert.deepEqual(await deletedBy(t, configuration), ["set-aside-1", "before-recovery-c"]);
   }

@@ -21,7 +21,7 @@ import type { NodeGroup } from "../core/group/node-group.ts";
  * that is worth less than what the first one moved.
  */
 const KEPT = 2;
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** The part of a group that the clean-up reads. */
 interface Configured {
@@ -51,7 +51,7 @@ export async function deleteOldData<Group extends Configured>(
       await Promise.all(["set-aside-", "before-recovery-"].map((prefix) => surplusOf(dataDir, prefix)))
     ).flat();
     if (surplus.length === 0) return;
-    while (!isStopped() && !(await hasRejoined(node))) await pause(LOOK_MS, { isBackground: true });
+    while (!isStopped() && !(await hasRejoined(node))) await pause(POLL_MS, { isBackground: true });
     for (const directory of surplus) {
       if (isStopped()) return;
       await fs.rm(directory, { recursive: true, force: true });
@@ -82,10 +82,10 @@ async function hasRejoined<Group extends Configured>(node: Rejoining<Group>): Pr
   // Ask the leaders first. Until this member is up to date, its logs may list the lost disk as a voter under its name.
   const faults = await Promise.all(groups.map((group) => node.confirmedFaultOf(group)));
   if (groups.length === 0 || faults.some((fault) => fault !== "")) return false;
-  return groups.every(({ log }) => log.configurationIndex <= log.commitIndex && hasItsPart(name, log.configuration));
+  return groups.every(({ log }) => log.configurationIndex <= log.commitIndex && hasFinalRole(name, log.configuration));
 }
 
 /** Whether a member votes, or is a learner that is not meant to vote. */
-function hasItsPart(name: NodeId, { voters, learners, promotable }: Configuration): boolean {
+function hasFinalRole(name: NodeId, { voters, learners, promotable }: Configuration): boolean {
   return voters.includes(name) || (learners.includes(name) && !promotable.includes(name));
 }

@@ -15,7 +15,7 @@ export type ServerErrorData =
   /** A node did not start, or has stopped permanently. */
   | { readonly code: "node"; readonly node: string; readonly reason: string }
   /** The node has stopped because of a temporary problem, and can work again after a restart. */
-  | { readonly code: "passing"; readonly reason: string }
+  | { readonly code: "transient"; readonly reason: string }
   /** The cluster has removed the node. */
   | { readonly code: "removed"; readonly reason: string };
 
@@ -44,7 +44,7 @@ function describe(data: ServerErrorData): string {
     case "node":
       return `${data.node}: ${data.reason}`;
     case "usage":
-    case "passing":
+    case "transient":
     case "removed":
     case "settings":
       return data.reason;

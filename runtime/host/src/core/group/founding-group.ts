@@ -28,7 +28,7 @@ export interface InitialState {
 /** Reads and checks a group's initial state, or resolves to undefined if a new group should begin empty. */
 export type LoadInitialState = () => Promise<InitialState | undefined>;
 
-interface Surroundings {
+interface Dependencies {
   readonly log: Pick<SharedLog, "append" | "flush">;
   readonly clusterIdentity: () => ClusterIdentity | undefined;
   readonly onFatal: (error: unknown) => void;
@@ -42,7 +42,7 @@ export class FoundingGroup implements Hosted {
   private readonly id: number;
   private readonly hosted: Hosted;
   private readonly load: LoadInitialState;
-  private readonly node: Surroundings;
+  private readonly node: Dependencies;
   private state: InitialState | undefined;
   /**
    * Whether the group's log had nothing to continue from at the start. Pieces alone do not count, because they are what
@@ -51,9 +51,9 @@ export class FoundingGroup implements Hosted {
   private isEmpty = true;
   private isStopped = false;
   /** The position in the log for which the writer is waiting, and the function that ends the wait. */
-  private awaited: { readonly place: number; readonly wake: () => void } | undefined;
+  private awaited: { readonly logPosition: number; readonly wake: () => void } | undefined;
 
-  constructor(id: number, hosted: Hosted, load: LoadInitialState, node: Surroundings) {
+  constructor(id: number, hosted: Hosted, load: LoadInitialState, node: Dependencies) {
     this.id = id;
     this.hosted = hosted;
     this.load = load;
@@ -89,9 +89,9 @@ export class FoundingGroup implements Hosted {
     this.store(origin, admitted.initial.voters).then(start).catch(this.node.onFatal);
   }
 
-  onDurable(place: number): void {
-    if (this.awaited !== undefined && place >= this.awaited.place) this.awaited.wake();
-    this.hosted.onDurable(place);
+  onDurable(logPosition: number): void {
+    if (this.awaited !== undefined && logPosition >= this.awaited.logPosition) this.awaited.wake();
+    this.hosted.onDurable(logPosition);
   }
 
   accept(from: NodeId, reader: Reader): void {
@@ -126,18 +126,18 @@ export class FoundingGroup implements Hosted {
     for await (const record of foundingRecords(group, state.pieces, new Values())) {
       if (this.isStopped) return;
       const bytes = encode(groupRecordCodec, record);
-      const place = node.log.append(id, bytes);
+      const logPosition = node.log.append(id, bytes);
       // The last record makes the machine load the state. That record must be durable first, or a crash could leave a
       // machine with data beside an empty log, which `open` refuses.
-      if (record.type !== "piece" || ++count % PIECES_PER_SYNC === 0) await this.durable(place);
+      if (record.type !== "piece" || ++count % PIECES_PER_SYNC === 0) await this.durable(logPosition);
       this.hosted.recover(bytes);
     }
   }
 
-  /** Resolves when the log is durable up to `place`. If the log fails or closes first, it never resolves. */
-  private async durable(place: number): Promise<void> {
+  /** Resolves when the log is durable up to `logPosition`. If the log fails or closes first, it never resolves. */
+  private async durable(logPosition: number): Promise<void> {
     await new Promise<void>((wake) => {
-      this.awaited = { place, wake };
+      this.awaited = { logPosition, wake };
       this.node.log.flush();
     });
     this.awaited = undefined;

@@ -391,7 +391,7 @@ export class Group<Result> {
     // protocol, a follower that is still on the old one only sees that its leader is gone.
     const unknown = response.type === "rejected" && !response.definite;
     if (response.type !== "sealed" && !unknown) throw failure(response);
-    const arrived = await this.leaves(from, deadlineMs - performance.now());
+    const arrived = await this.waitForNextGeneration(from, deadlineMs - performance.now());
     if (arrived && this.generation.engine === to) return this.generation;
     throw unknown ? failure(response) : new HostError({ code: "timeout", afterMs: timeoutMs });
   }
@@ -400,7 +400,7 @@ export class Group<Result> {
    * Waits until the group's generation on this node exceeds `generation`, which means that it has switched consensus
    * protocols. Resolves to false if that takes longer than `withinMs`.
    */
-  private leaves(generation: number, withinMs: number): Promise<boolean> {
+  private waitForNextGeneration(generation: number, withinMs: number): Promise<boolean> {
     const left = (): boolean => this.generation.number > generation;
     if (left()) return Promise.resolve(true);
     return new Promise((resolve) => {
@@ -501,7 +501,7 @@ export class Group<Result> {
 
   /**
    * Reads one part of the file of values, to find blocks that the device cannot read. It erases them unless this is the
-   * only member, because the error may pass, and that member has no other copy.
+   * only member, because the error may be transient, and that member has no other copy.
    */
   async scanValues({ offset }: { readonly offset: number }): Promise<Scanned> {
     return (await this.machine.values?.file?.scan?.(offset, this.members.length > 1)) ?? { bytes: 0 };

@@ -34,7 +34,7 @@ import { Group } from "./group.ts";
 import { HostedProcess } from "../hosted-process.ts";
 import type { TimeSource } from "./log-clock.ts";
 import { DiskRouting, withNames } from "../disk-ids.ts";
-import { isWarning, sentence } from "./notes.ts";
+import { isWarning, logMessageOf } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
 
 export interface GroupOptions<Result> {
@@ -73,7 +73,7 @@ interface ValuesOwner {
 }
 
 /** The parts of a node that its groups use. */
-export interface Surroundings {
+export interface Dependencies {
   readonly self: NodeId;
   /** Opens the files for a group's large values. Without it, they stay in memory. */
   readonly valuesOf?: ((owner: ValuesOwner) => ValueDisk & { close(): Promise<void> }) | undefined;
@@ -107,7 +107,7 @@ type GroupVocabulary<Result> = ReplicaVocabulary<VirtualLogVocabulary, Result>;
 /** Creates the process of a group, and its interface for services. */
 export function hostGroup<Result>(
   options: GroupOptions<Result>,
-  node: Surroundings,
+  node: Dependencies,
 ): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
   const { id, name, machine, engine = "raft" } = options;
   const log = virtualLog(engine, { voters: [] }, options.log ?? {});
@@ -122,7 +122,7 @@ export function hostGroup<Result>(
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");
   };
-  const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact ?? {}, text));
+  const repeated = new PeerWarnings((_type, text, fields) => logger.info(fields ?? {}, text));
   const onFault = (isPermanent: boolean): void => {
     const { fault: reason } = group;
     group.emit({ type: "fault", reason, isPermanent });
@@ -160,13 +160,13 @@ export function hostGroup<Result>(
       const noted = note.type === "log" ? note.note : note;
       node.metrics.noted(name, noted.type);
       if (isDropped(noted)) return reportDropped(id, noted, node, logger);
-      const fact = withNames(noted);
-      node.onEvent({ group: name, note: fact });
-      const text = sentence(fact) ?? fact.type;
-      if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
-      else if (isWarning(fact)) logger.warn(fact, text);
-      else if (fact.type === "valueUnavailable") logger.error(fact, text);
-      else logger.info(fact, text);
+      const event = withNames(noted);
+      node.onEvent({ group: name, note: event });
+      const text = logMessageOf(event) ?? event.type;
+      if (PER_MESSAGE.has(event.type)) repeated.warn(event.type, text, event);
+      else if (isWarning(event)) logger.warn(event, text);
+      else if (event.type === "valueUnavailable") logger.error(event, text);
+      else logger.info(event, text);
     },
     onError,
     onFatal: node.onFatal,
@@ -180,7 +180,7 @@ function isDropped(note: { readonly type: string }): note is Dropped {
   return note.type === "dropped" && "isCertain" in note;
 }
 
-function reportDropped(group: number, dropped: Dropped, node: Surroundings, logger: Log): void {
+function reportDropped(group: number, dropped: Dropped, node: Dependencies, logger: Log): void {
   const { index: from, entries, isCertain } = dropped;
   const to = from + entries.length - 1;
   let place = "";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LatencySamples } from "./latency.ts";
 
-test("one command at a time is timed, and one without a response is given up", () => {
+test("only one command is timed at once, and its sample is abandoned if no response arrives", () => {
   const latencies = new LatencySamples();
   const first = latencies.begin(0)!;
   assert.equal(latencies.begin(5000), undefined);

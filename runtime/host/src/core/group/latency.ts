@@ -1,9 +1,9 @@
 /** Samples the latency of commands. Only one command is timed at any moment, so the others have no overhead. */
 
 /** Maximum number of samples between two calls of {@link LatencySamples.take}. */
-const MOST = 5000;
+const MAX_SAMPLES = 5000;
 /** If the timed command gets no response for this long, another command may be timed. */
-const GIVEN_UP_MS = 10_000;
+const SAMPLE_TIMEOUT_MS = 10_000;
 
 export class LatencySamples {
   private samples: number[] = [];
@@ -17,11 +17,11 @@ export class LatencySamples {
    */
   begin(nowMs: number): ((executed: boolean) => void) | undefined {
     if (nowMs < this.busyUntilMs) return undefined;
-    this.busyUntilMs = nowMs + GIVEN_UP_MS;
+    this.busyUntilMs = nowMs + SAMPLE_TIMEOUT_MS;
     const begunMs = performance.now();
     return (executed) => {
       this.busyUntilMs = 0;
-      if (executed && this.samples.length < MOST) this.samples.push(performance.now() - begunMs);
+      if (executed && this.samples.length < MAX_SAMPLES) this.samples.push(performance.now() - begunMs);
     };
   }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LogClock } from "./log-clock.ts";
 
-test("time continues from a log that is ahead, until the clock of the node has caught up", () => {
+test("if the log's timestamps are ahead, time continues from them until the node's clock has caught up", () => {
   let elapsedMs = 0;
   const clock = new LogClock({ now: () => elapsedMs, wallMs: () => 1_000_000 + elapsedMs });
   assert.equal(clock.now(999_000), 1_000_000);

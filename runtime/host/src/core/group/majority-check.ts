@@ -14,8 +14,8 @@ interface MajorityCheck {
    * as after a second removal.
    */
   readonly basedOn: Index;
-  /** Why the change must not be made now, if it must not. `isPassing` says that enough members run, but cannot serve yet. */
-  readonly shortfall?: { readonly reason: string; readonly isPassing: boolean; readonly absent: readonly NodeId[] };
+  /** Why the change must not be made now, if it must not. `isTransient` says that enough members run, but cannot serve yet. */
+  readonly shortfall?: { readonly reason: string; readonly isTransient: boolean; readonly absent: readonly NodeId[] };
 }
 
 /**
@@ -39,12 +39,12 @@ export async function checkMajority(
   const asked = willVote && !has("describe") ? [...others, node] : others;
   const { hasMajority, absent, unready } = await group.checkReadiness(asked, needed, timeoutMs);
   if (hasMajority) return { basedOn };
-  const isPassing = asked.length - absent.length >= needed;
-  const cause = isPassing
+  const isTransient = asked.length - absent.length >= needed;
+  const cause = isTransient
     ? `but ${unready.join(", ")} cannot serve calls now`
     : absent.length > 0
       ? `but there is no answer from ${absent.join(", ")}. Start or remove the members that are down first`
       : "because a member does not count until it has moved. Change `members` on all members instead";
   const reason = `after this change, the cluster would need ${needed} working voters among ${asked.join(", ")}, ${cause}`;
-  return { basedOn, shortfall: { reason, isPassing, absent } };
+  return { basedOn, shortfall: { reason, isTransient, absent } };
 }

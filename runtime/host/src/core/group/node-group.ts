@@ -53,7 +53,7 @@ interface Fields extends Pick<AnyGroup, (typeof FIELDS)[number]> {
   };
 }
 
-export interface GroupFacts {
+export interface GroupUpdate {
   readonly fields: Fields;
   readonly status: GroupStatus;
   /** The command latencies that were sampled since the previous update. */
@@ -75,7 +75,7 @@ export interface NodeGroup extends Fields, Pick<AnyGroup, GroupMethod | "status"
   openState(): SavedState | Promise<SavedState>;
 }
 
-export function factsOf(group: AnyGroup): GroupFacts {
+export function updateOf(group: AnyGroup): GroupUpdate {
   const { log } = group;
   const damaged = { size: log.damaged?.size ?? 0 };
   const fields = { ...pick(group, FIELDS), log: { ...pick(log, LOG_FIELDS), damaged } };

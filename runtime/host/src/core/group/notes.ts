@@ -8,7 +8,7 @@ export function isWarning(note: { readonly type: string; readonly reason?: unkno
 }
 
 /** Returns the log message for a protocol event, or undefined if the event needs no explanation. */
-export function sentence(note: { readonly type: string }): string | undefined {
+export function logMessageOf(note: { readonly type: string }): string | undefined {
   // The cast is safe because events specific to Raft, Paxos or Zab have other `type` values, and reach the default
   // case.
   const known = note as VirtualLogNote | ReplicaNote | LeaderNote<string>;

@@ -27,7 +27,7 @@ test("a busy group leads to one checkpoint of each quiet group that needs the ol
   assert.deepEqual(written, [2, 3, 2, 3], "they are asked again if the file is still needed");
 });
 
-test("a kept record of an unused group does not keep the part of the file around it in memory", () => {
+test("a disabled group's record is copied, so that it does not keep the log's read buffer in memory", () => {
   const unused = new UnusedGroups();
   unused.recover(7, new Uint8Array(1 << 20).subarray(10, 20));
   const kept: Uint8Array[] = [];

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Journal } from "@quorate/consensus/conformance";
 import { until } from "@quorate/testkit/wait";
 
-import { readSurvivor } from "../founding.ts";
+import { readSurvivor } from "../stopped-node.ts";
 import { ADMISSION_FILES } from "../members/admission-file.ts";
 import { Members } from "./members.fixture.ts";
 

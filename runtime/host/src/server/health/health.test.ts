@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { HealthWatch } from "./health.ts";
+import { SlownessDetector } from "./health.ts";
 
 class Clock {
   now = 0;
 
-  watch(): HealthWatch {
-    return new HealthWatch(250, () => this.now);
+  watch(): SlownessDetector {
+    return new SlownessDetector(250, () => this.now);
   }
 
   /**
    * Simulates `count` seconds, and calls `each` once per second. Returns the sequence of changes: true for "became
    * slow", false for "recovered".
    */
-  seconds(watch: HealthWatch, count: number, each: () => void): readonly boolean[] {
-    const verdicts: boolean[] = [];
+  seconds(watch: SlownessDetector, count: number, each: () => void): readonly boolean[] {
+    const changes: boolean[] = [];
     for (let i = 0; i < count; i++) {
       this.now += 1000;
       each();
-      const verdict = watch.judge();
-      if (verdict !== undefined) verdicts.push(verdict);
+      const change = watch.evaluate();
+      if (change !== undefined) changes.push(change);
     }
-    return verdicts;
+    return changes;
   }
 }
 
@@ -38,7 +38,7 @@ test("a node is slow after three bad seconds in a row, and recovers after ten go
   assert.deepEqual(clock.seconds(watch, 1, good), [false]);
 });
 
-test("a disk that hangs is slow although no write completes", () => {
+test("a disk that hangs counts as slow, although its write never reports a duration", () => {
   const clock = new Clock();
   const watch = clock.watch();
   watch.written(1);
@@ -56,14 +56,14 @@ test("a disk that hangs is slow although no write completes", () => {
 test("a disk that completes its writes in time is healthy, however much is written", () => {
   const clock = new Clock();
   const watch = clock.watch();
-  let place = 0;
+  let logPosition = 0;
   const busy = () => {
     for (let i = 0; i < 10; i++) {
-      watch.written(++place);
+      watch.written(++logPosition);
       clock.now += 10;
-      watch.durable(place - 1);
+      watch.durable(logPosition - 1);
     }
-    watch.durable(place);
+    watch.durable(logPosition);
   };
   assert.deepEqual(clock.seconds(watch, 20, busy), []);
 });

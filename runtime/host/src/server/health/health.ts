@@ -11,11 +11,11 @@ const SLOW_AFTER = 3;
 const HEALTHY_AFTER = 10;
 /** Interval at which the event loop is measured. */
 const TICK_MS = 200;
-const TICKS_PER_VERDICT = 1000 / TICK_MS;
+const TICKS_PER_SECOND = 1000 / TICK_MS;
 /** The disk is reported as stalled when a write has been waiting for this long. */
 const STALLED_MS = 3000;
 
-export class HealthWatch {
+export class SlownessDetector {
   private readonly limitMs: number;
   private readonly clock: () => number;
   private worstMs = 0;
@@ -44,8 +44,8 @@ export class HealthWatch {
       const now = this.clock();
       this.observe(now - before - TICK_MS);
       before = now;
-      if (++ticks % TICKS_PER_VERDICT !== 0) return;
-      const slow = this.judge();
+      if (++ticks % TICKS_PER_SECOND !== 0) return;
+      const slow = this.evaluate();
       if (slow !== undefined) onChange(slow);
     }, TICK_MS);
     this.timer.unref();
@@ -60,17 +60,17 @@ export class HealthWatch {
     this.worstMs = Math.max(this.worstMs, durationMs);
   }
 
-  /** Called when a record has been appended to the log at position `place`. */
-  written(place: number): void {
-    this.newest = place;
+  /** Called when a record has been appended to the log at position `logPosition`. */
+  written(logPosition: number): void {
+    this.newest = logPosition;
     this.waitingSince ??= this.clock();
   }
 
-  /** Called when the records up to `place` have become durable. */
-  durable(place: number): void {
+  /** Called when the records up to `logPosition` have become durable. */
+  durable(logPosition: number): void {
     const now = this.clock();
     if (this.waitingSince !== undefined) this.observe(now - this.waitingSince);
-    this.waitingSince = place >= this.newest ? undefined : now;
+    this.waitingSince = logPosition >= this.newest ? undefined : now;
   }
 
   /** How long the oldest pending write has been waiting, if the disk counts as stalled; otherwise 0. */
@@ -80,16 +80,16 @@ export class HealthWatch {
   }
 
   /** Evaluates the past second. Returns whether the node is now slow, or undefined if that has not changed. */
-  judge(): boolean | undefined {
+  evaluate(): boolean | undefined {
     // Count the pending write too, because a write that hangs never reports its duration.
     if (this.waitingSince !== undefined) this.observe(this.clock() - this.waitingSince);
     const over = this.worstMs > this.limitMs;
     this.worstMs = 0;
     this.bad = over ? this.bad + 1 : 0;
     this.good = over ? 0 : this.good + 1;
-    const verdict = this.slow ? this.good < HEALTHY_AFTER : this.bad >= SLOW_AFTER;
-    if (verdict === this.slow) return undefined;
-    this.slow = verdict;
-    return verdict;
+    const isSlow = this.slow ? this.good < HEALTHY_AFTER : this.bad >= SLOW_AFTER;
+    if (isSlow === this.slow) return undefined;
+    this.slow = isSlow;
+    return isSlow;
   }
 }

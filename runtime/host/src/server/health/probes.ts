@@ -83,7 +83,7 @@ export class Probes implements Receiver {
     this.clock.record(from, wallMs, ms);
     this.recent.set(from, [...(this.recent.get(from) ?? []), ms].slice(-KEPT));
     for (const listener of this.listeners) listener(from, ms / 1000);
-    this.judgeClocks();
+    this.checkClocks();
   }
 
   /**
@@ -99,7 +99,7 @@ export class Probes implements Receiver {
     return this.transport?.links.get(peer)?.isUp === true;
   }
 
-  private judgeClocks(): void {
+  private checkClocks(): void {
     for (const [member, offsetMs] of this.clock.offsets()) {
       const differenceMs = Math.abs(offsetMs);
       if (differenceMs > CLOCK_TOLERANCE_MS && !this.wrong.has(member)) {

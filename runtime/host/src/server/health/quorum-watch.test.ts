@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { QuorumWatch } from "./quorum-watch.ts";
 
-test("a lost quorum is one warning a minute, another when the missing voters change, and none for a short election", () => {
+test("a lost quorum is logged once a minute and when the missing voters change, but a short election is not", () => {
   const lines: string[] = [];
   const log = (_facts: unknown, text?: string): void => void lines.push(text!);
   const status = { name: "etcd", leader: undefined as string | undefined, voters: ["a", "b", "c"] };

@@ -21,7 +21,7 @@ function stored(dataDir: string): string | undefined {
 }
 
 for (const name of ADMISSION_FILES) {
-  test(`the latest persistent state survives a torn, damaged or lost write of ${name}, and the next write mends that file`, async (t) => {
+  test(`the latest persistent state survives a torn, damaged or lost write of ${name}, and the next write repairs that file`, async (t) => {
     const dataDir = temporaryDirectory(t);
     const file = path.join(dataDir, name);
     await store(dataDir, "the old state");

@@ -33,7 +33,7 @@ export function readAdmissionState(dataDir: string): PersistentState | undefined
 }
 
 interface AdmissionFileOptions {
-  readonly onDurable: (place: number) => void;
+  readonly onDurable: (logPosition: number) => void;
   /** Called when a write has failed. The write is then repeated, because the disk may only be full. */
   readonly onError: (error: unknown) => void;
   /** Whether the records only count as written, so that the directory stays as it is. */
@@ -54,7 +54,7 @@ export class AdmissionFile implements SharedLog {
   constructor(dataDir: string, options: AdmissionFileOptions) {
     const latest = readLatest(dataDir);
     this.stored = latest?.record;
-    this.appended = this.written = latest?.place ?? 0;
+    this.appended = this.written = latest?.logPosition ?? 0;
     this.dataDir = dataDir;
     this.options = options;
   }
@@ -82,9 +82,9 @@ export class AdmissionFile implements SharedLog {
     const { dataDir, options, closed } = this;
     const names = options.isVolatile === true ? [] : ADMISSION_FILES;
     while (this.written < this.appended) {
-      const place = this.appended;
+      const logPosition = this.appended;
       const content = Buffer.concat([Buffer.alloc(HEADER_BYTES), this.record]);
-      content.writeUIntLE(place, 4, 6);
+      content.writeUIntLE(logPosition, 4, 6);
       content.writeUInt32LE(crc32c(content.subarray(4)) >>> 0);
       try {
         await Promise.all(names.map((name) => replace(path.join(dataDir, name), content)));
@@ -95,7 +95,7 @@ export class AdmissionFile implements SharedLog {
         await pause(RETRY_MS, { signal: closed.signal });
         continue;
       }
-      options.onDurable((this.written = place));
+      options.onDurable((this.written = logPosition));
     }
     this.writing = undefined;
   }
@@ -113,11 +113,11 @@ async function replace(file: string, content: Uint8Array): Promise<void> {
   await promisify(rename)(`${file}.tmp`, file);
 }
 
-function readLatest(dataDir: string): { readonly place: number; readonly record: Uint8Array } | undefined {
+function readLatest(dataDir: string): { readonly logPosition: number; readonly record: Uint8Array } | undefined {
   const copies = ADMISSION_FILES.flatMap((name) => {
     const content = readOrEmpty(path.join(dataDir, name));
     const isIntact = content.length > HEADER_BYTES && content.readUInt32LE() === crc32c(content.subarray(4)) >>> 0;
-    return isIntact ? [{ place: content.readUIntLE(4, 6), record: content.subarray(HEADER_BYTES) }] : [];
+    return isIntact ? [{ logPosition: content.readUIntLE(4, 6), record: content.subarray(HEADER_BYTES) }] : [];
   });
-  return copies.toSorted((a, b) => b.place - a.place)[0];
+  return copies.toSorted((a, b) => b.logPosition - a.logPosition)[0];
 }

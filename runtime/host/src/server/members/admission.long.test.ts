@@ -167,7 +167,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     const leader = await until(() => NAMES.find((name) => cluster.member(name).group.isLeader));
     const others = NAMES.filter((name) => name !== leader);
     const { node, group } = cluster.member(leader);
-    node.separate(new Set(others));
+    node.partitionFrom(new Set(others));
     const { lastIndex } = group.log;
     group.submit(utf8("only on the leader"), () => {});
     await until(() => group.log.lastIndex > lastIndex);

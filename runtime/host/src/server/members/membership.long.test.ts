@@ -92,8 +92,8 @@ class Cluster {
         const { data } = error;
         if (data.code === "changeRefused" && data.problem === "alreadyMember") return;
         if (data.code === "changeRefused" && data.problem === "unknownMember") return;
-        const passing = data.code === "changeRefused" && data.problem !== "usedName";
-        if (!passing && data.code !== "rejected") throw error;
+        const isTransient = data.code === "changeRefused" && data.problem !== "usedName";
+        if (!isTransient && data.code !== "rejected") throw error;
         await pause();
       }
     }
@@ -128,7 +128,7 @@ function partOf(members: readonly Member[], name: string): Member["part"] | unde
   return members.find(({ node }) => node === name)?.part;
 }
 
-test("an earlier change does not shorten the time of a removed node to receive its response", async () => {
+test("a removed node gets the full time to receive its response, even soon after another change", async () => {
   await withCluster("raft", async (cluster) => {
     await cluster.start("n4");
     const address = cluster.address("n4");

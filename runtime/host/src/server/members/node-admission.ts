@@ -39,7 +39,7 @@ import type { PeerAddresses } from "./peer-addresses.ts";
 const INIT_MS = 200;
 
 /** The parts of the node that the admission uses. */
-export interface Surroundings extends Pick<AdmissionOptions, "turn" | "warnings" | "groups" | "onStatus" | "onFatal"> {
+export interface Dependencies extends Pick<AdmissionOptions, "turn" | "warnings" | "groups" | "onStatus" | "onFatal"> {
   /** The random id of this start. */
   readonly run: string;
   readonly logger: Logger;
@@ -56,7 +56,7 @@ export class NodeAdmission {
   /** The cluster identity that {@link prepare} has found on the disk. */
   storedIdentity: ClusterIdentity | undefined;
   private readonly options: NodeOptions;
-  private readonly node: Surroundings;
+  private readonly node: Dependencies;
   private file: AdmissionFile | undefined;
   private watchingInit: NodeJS.Timeout | undefined;
   /** Ends the start's wait for the process's first output. */
@@ -66,7 +66,7 @@ export class NodeAdmission {
   /** Whether an earlier data directory has left its log in `logDir`, so that this one must not found a cluster. */
   private hasFormerLog = false;
 
-  constructor(options: NodeOptions, node: Surroundings) {
+  constructor(options: NodeOptions, node: Dependencies) {
     this.options = options;
     this.node = node;
   }
@@ -119,11 +119,11 @@ export class NodeAdmission {
     const { node } = this;
     const { name, dataDir } = this.options;
     markIndependent(dataDir, this.options.isIndependent === true);
-    // This mends a copy of the file that is damaged, and otherwise changes nothing.
+    // This repairs a copy of the file that is damaged, and otherwise changes nothing.
     if (this.origin.state !== "") writeOrigin(dataDir, this.origin);
     let firstError: unknown;
     const file = new AdmissionFile(dataDir, {
-      onDurable: (place) => process.hosted.onDurable(place),
+      onDurable: (logPosition) => process.hosted.onDurable(logPosition),
       onError: (error) => {
         node.warnings.warn(name, `cannot save what it knows about the members' disks: ${String(error)}`);
         if (process.status === undefined) firstError = error;

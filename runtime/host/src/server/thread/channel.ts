@@ -10,7 +10,7 @@ import type { MessagePort } from "node:worker_threads";
 type Methods<T> = { readonly [Name in keyof T]: (...parameters: never[]) => unknown };
 
 /** A proxy for the methods that the other thread serves. */
-export interface Far<T extends Methods<T>> {
+export interface Remote<T extends Methods<T>> {
   /** Calls a method without waiting for it. */
   tell<Name extends keyof T & string>(name: Name, ...parameters: Parameters<T[Name]>): void;
   /**
@@ -66,11 +66,11 @@ export class Channel {
 
   /** Registers methods that the other thread can call. Their names must differ from those registered earlier. */
   serve<T extends Methods<T>>(methods: T): void {
-    // The cast is safe because `Far` type-checks the parameters of each call.
+    // The cast is safe because `Remote` type-checks the parameters of each call.
     for (const [name, method] of Object.entries(methods)) this.methods.set(name, method as never);
   }
 
-  far<T extends Methods<T>>(): Far<T> {
+  remote<T extends Methods<T>>(): Remote<T> {
     return {
       tell: (name, ...parameters) => this.send(["call", 0, name, parameters]),
       call: (name, ...parameters) => this.request((id) => ["call", id, name, parameters]),

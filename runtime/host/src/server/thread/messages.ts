@@ -6,7 +6,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { GroupState } from "../../core/group/group-state.ts";
 import type { NodeEvent } from "../../core/group/hosted-group.ts";
 import type { PlainError } from "./channel.ts";
-import type { GroupFacts, GroupMethod, GroupOutput } from "../../core/group/node-group.ts";
+import type { GroupUpdate, GroupMethod, GroupOutput } from "../../core/group/node-group.ts";
 
 /** The node state that a worker thread needs to read. The main thread sends it each time it polls the worker. */
 export interface Environment {
@@ -52,7 +52,7 @@ export interface FromThread {
    * Registers a process with the node.
    * @param group - The group's initial status, or undefined if the process is not a replicated group.
    */
-  add(id: number, group: GroupFacts | undefined): void;
+  add(id: number, group: GroupUpdate | undefined): void;
   append(id: number, record: Uint8Array, placeholder: Uint8Array | undefined, isHint: boolean | undefined): void;
   flush(): void;
   checkpoint(id: number, sequence: number): void;
@@ -61,7 +61,7 @@ export interface FromThread {
    * Updates the main thread's copy of a group's status.
    * @param output - The output that caused the update, if the group's listeners should get it.
    */
-  facts(id: number, facts: GroupFacts, output?: GroupOutput): void;
+  update(id: number, update: GroupUpdate, output?: GroupOutput): void;
   members(committed: boolean): void;
   noted(group: string, type: string): void;
   event(event: NodeEvent): void;

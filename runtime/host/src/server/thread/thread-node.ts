@@ -19,8 +19,8 @@ import { valuesIn } from "../values/value-directory.ts";
 import { type Hosted, HostedProcess } from "../../core/hosted-process.ts";
 import type { ProcessOptions } from "../../core/hosted-process.ts";
 import type { Node } from "../node.ts";
-import type { Channel, Far } from "./channel.ts";
-import { factsOf, isGroupOutput } from "../../core/group/node-group.ts";
+import type { Channel, Remote } from "./channel.ts";
+import { updateOf, isGroupOutput } from "../../core/group/node-group.ts";
 import {
   type Environment,
   type FromThread,
@@ -60,7 +60,7 @@ export class ThreadNode implements ServiceNode {
   readonly metrics: ServiceNode["metrics"];
   private readonly dataDir: string;
   private readonly channel: Channel;
-  private readonly far: Far<FromThread>;
+  private readonly remote: Remote<FromThread>;
   private readonly hosted = new Map<number, Hosted>();
   private readonly groups = new Map<number, Group<unknown>>();
   private readonly sequences = new Map<number, Iterator<Uint8Array>>();
@@ -78,19 +78,19 @@ export class ThreadNode implements ServiceNode {
       this.writer.length = 0;
       codec.write(this.writer, message);
       const kind = isUrgent ? kindOfUrgent(message) : "ordinary";
-      this.far.tell("send", id, to, new Uint8Array(this.writer.view()), kind);
+      this.remote.tell("send", id, to, new Uint8Array(this.writer.view()), kind);
     },
   };
 
   constructor({ name, dataDir, channel, logger }: ThreadNodeOptions) {
-    const far = channel.far<FromThread>();
+    const remote = channel.remote<FromThread>();
     this.name = name;
     this.dataDir = dataDir;
     this.logger = logger;
     this.channel = channel;
-    this.far = far;
+    this.remote = remote;
     this.warnings = new PeerWarnings((from, text, cause) => {
-      far.tell("warn", from, text, cause === undefined ? undefined : channel.plain(cause));
+      remote.tell("warn", from, text, cause === undefined ? undefined : channel.plain(cause));
     });
     const environment = (): Environment => this.environment;
     this.clock = {
@@ -103,7 +103,7 @@ export class ThreadNode implements ServiceNode {
         return environment().isClockUnchecked;
       },
     };
-    this.metrics = { registry: new Registry(), noted: (group, type) => far.tell("noted", group, type) };
+    this.metrics = { registry: new Registry(), noted: (group, type) => remote.tell("noted", group, type) };
     channel.serve(this.methods());
   }
 
@@ -113,12 +113,12 @@ export class ThreadNode implements ServiceNode {
 
   /** Stops all processes, and reports the error to the node. */
   readonly fail = (error: unknown): void => {
-    this.far.tell("fail", this.channel.plain(error));
+    this.remote.tell("fail", this.channel.plain(error));
     for (const each of this.hosted.values()) each.stop();
   };
 
   replicate<Result>(options: GroupOptions<Result>): Group<Result> {
-    const { far, name: self, transport, turn, metrics, logger, clock } = this;
+    const { remote, name: self, transport, turn, metrics, logger, clock } = this;
     const { id } = options;
     const { group, hosted } = hostGroup(options, {
       self,
@@ -130,19 +130,19 @@ export class ThreadNode implements ServiceNode {
       metrics,
       logger,
       clock,
-      onEvent: (event) => far.tell("event", event),
+      onEvent: (event) => remote.tell("event", event),
       onMembers: (committed) => {
-        far.tell("facts", id, factsOf(group));
-        far.tell("members", committed);
+        remote.tell("update", id, updateOf(group));
+        remote.tell("members", committed);
       },
       onFatal: this.fail,
     });
     group.listen((output) => {
-      if (isGroupOutput(output)) far.tell("facts", id, factsOf(group), output);
+      if (isGroupOutput(output)) remote.tell("update", id, updateOf(group), output);
     });
     this.hosted.set(id, hosted);
     this.groups.set(id, group);
-    far.tell("add", id, factsOf(group));
+    remote.tell("add", id, updateOf(group));
     return group;
   }
 
@@ -150,7 +150,7 @@ export class ThreadNode implements ServiceNode {
     const { name: self, transport, turn, fail: onFatal } = this;
     const hosted = new HostedProcess<V>({ ...options, self, log: this.log(), transport, turn, onFatal });
     this.hosted.set(options.group, hosted);
-    this.far.tell("add", options.group, undefined);
+    this.remote.tell("add", options.group, undefined);
     return hosted.driver;
   }
 
@@ -159,25 +159,25 @@ export class ThreadNode implements ServiceNode {
    * count only this process's records.
    */
   private log(): SharedLog {
-    const { far } = this;
+    const { remote } = this;
     let count = 0;
     return {
       append: (id, record, placeholder, isHint) => {
-        far.tell("append", id, new Uint8Array(record), placeholder && new Uint8Array(placeholder), isHint);
+        remote.tell("append", id, new Uint8Array(record), placeholder && new Uint8Array(placeholder), isHint);
         return ++count;
       },
-      flush: () => far.tell("flush"),
+      flush: () => remote.tell("flush"),
       checkpoint: (id, records) => {
         const sequence = this.open(records);
         this.checkpoints.set(sequence, { id, records });
-        far.tell("checkpoint", id, sequence);
+        remote.tell("checkpoint", id, sequence);
       },
     };
   }
 
   private methods(): ToThread {
-    const { hosted, groups, far } = this;
-    const sendFacts = (id: number): void => far.tell("facts", id, factsOf(groups.get(id)!));
+    const { hosted, groups, remote } = this;
+    const sendUpdate = (id: number): void => remote.tell("update", id, updateOf(groups.get(id)!));
     return {
       recover: (id, record) => hosted.get(id)!.recover(record),
       defer: (id) => hosted.get(id)!.defer(),
@@ -196,14 +196,14 @@ export class ThreadNode implements ServiceNode {
       },
       poll: (environment) => {
         this.environment = environment;
-        for (const id of groups.keys()) sendFacts(id);
+        for (const id of groups.keys()) sendUpdate(id);
       },
       askGroup: async (id, method, parameters) => {
         const group = groups.get(id)!;
         try {
           return (await Reflect.apply(group[method], group, parameters)) as unknown;
         } finally {
-          sendFacts(id);
+          sendUpdate(id);
         }
       },
       openState: (id) => {

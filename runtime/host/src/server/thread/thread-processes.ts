@@ -16,13 +16,13 @@ import type { SharedLog, SharedTransport } from "../../core/driver.ts";
 import type { NodeEvent } from "../../core/group/hosted-group.ts";
 import type { Hosted } from "../../core/hosted-process.ts";
 import type { NodeMetrics } from "../metrics.ts";
-import type { GroupFacts, NodeGroup } from "../../core/group/node-group.ts";
-import type { Channel, Far } from "./channel.ts";
-import { GroupCopy } from "./group-copy.ts";
+import type { GroupUpdate, NodeGroup } from "../../core/group/node-group.ts";
+import type { Channel, Remote } from "./channel.ts";
+import { GroupProxy } from "./group-proxy.ts";
 import { type FromThread, processMs, type Slice, type ToThread } from "./messages.ts";
 
 /** The parts of a node that the processes of a thread use. */
-export interface ThreadSurroundings {
+export interface ThreadDependencies {
   readonly node: {
     readonly peers: ReadonlyMap<NodeId, boolean>;
     readonly clock: ClusterClock;
@@ -46,10 +46,10 @@ export interface ThreadOptions {
 }
 
 /** What the main thread tracks for each running process in the worker. */
-interface Link {
-  readonly copy: GroupCopy | undefined;
+interface ProcessState {
+  readonly proxy: GroupProxy | undefined;
   /** The log positions of the process's records that are not durable yet. `durable` counts those that are. */
-  readonly places: number[];
+  readonly logPositions: number[];
   durable: number;
   /** The last heartbeat that the process sent to each peer. */
   readonly heartbeats: Map<NodeId, Uint8Array>;
@@ -73,26 +73,26 @@ const ENCODED: Codec<Uint8Array> = {
 };
 
 export class ThreadProcesses {
-  private readonly surroundings: ThreadSurroundings;
+  private readonly dependencies: ThreadDependencies;
   private readonly options: ThreadOptions;
-  private readonly far: Far<ToThread>;
-  private readonly links = new Map<number, Link>();
+  private readonly remote: Remote<ToThread>;
+  private readonly processes = new Map<number, ProcessState>();
   private readonly timer = setInterval(() => this.tick(), POLL_MS).unref();
   /** When the main thread sent the poll that the worker has not yet answered. Undefined if no poll is outstanding. */
   private polledMs: number | undefined;
   private unreadBytes = 0;
 
-  constructor(surroundings: ThreadSurroundings, options: ThreadOptions) {
-    this.surroundings = surroundings;
+  constructor(dependencies: ThreadDependencies, options: ThreadOptions) {
+    this.dependencies = dependencies;
     this.options = options;
-    this.far = options.channel.far();
+    this.remote = options.channel.remote();
     options.channel.serve(this.methods());
     this.tick();
   }
 
   /** Number of processes that have not stopped. */
   get size(): number {
-    return this.links.size;
+    return this.processes.size;
   }
 
   /** How long the worker thread has been unresponsive, measured from the oldest unanswered poll. */
@@ -105,9 +105,9 @@ export class ThreadProcesses {
    * exited.
    */
   poll(): Promise<void> {
-    const { peers, clock } = this.surroundings.node;
+    const { peers, clock } = this.dependencies.node;
     const time = { clockOffsetMs: clock.wallMs() - processMs(), isClockUnchecked: clock.isUnchecked };
-    return this.far.call("poll", { peers, ...time }).catch(() => {});
+    return this.remote.call("poll", { peers, ...time }).catch(() => {});
   }
 
   /** Stops polling. Call this when the thread has exited. */
@@ -128,35 +128,35 @@ export class ThreadProcesses {
   }
 
   private repeatHeartbeats(): void {
-    const { transport } = this.surroundings;
-    for (const [id, { heartbeats }] of this.links) {
+    const { transport } = this.dependencies;
+    for (const [id, { heartbeats }] of this.processes) {
       for (const [to, message] of heartbeats) transport.send(to, id, ENCODED, message, true);
     }
   }
 
   private methods(): FromThread {
-    const { node, log, transport, onEvent, onMembers } = this.surroundings;
+    const { node, log, transport, onEvent, onMembers } = this.dependencies;
     const { channel, onFailure } = this.options;
-    const { links } = this;
+    const { processes } = this;
     // The worker thread may keep running a process briefly after the main thread has stopped it. Its further records
     // and messages are dropped, as in a crash.
     return {
-      add: (id, facts) => this.add(id, facts),
+      add: (id, update) => this.add(id, update),
       append: (id, record, placeholder, isHint) => {
-        links.get(id)?.places.push(log.append(id, record, placeholder, isHint));
+        processes.get(id)?.logPositions.push(log.append(id, record, placeholder, isHint));
       },
       flush: () => {
-        if (links.size > 0) log.flush();
+        if (processes.size > 0) log.flush();
       },
       checkpoint: (id, sequence) => {
-        const completed = (): void => this.far.tell("checkpointed", id, sequence);
-        if (links.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
+        const completed = (): void => this.remote.tell("checkpointed", id, sequence);
+        if (processes.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
       },
       send: (id, to, message, kind) => {
-        if (kind === "heartbeat") links.get(id)?.heartbeats.set(to, message);
-        if (links.has(id)) transport.send(to, id, ENCODED, message, kind !== "ordinary");
+        if (kind === "heartbeat") processes.get(id)?.heartbeats.set(to, message);
+        if (processes.has(id)) transport.send(to, id, ENCODED, message, kind !== "ordinary");
       },
-      facts: (id, facts, output) => links.get(id)?.copy?.update(facts, output),
+      update: (id, update, output) => processes.get(id)?.proxy?.update(update, output),
       members: onMembers,
       noted: (group, type) => node.metrics.noted(group, type),
       event: onEvent,
@@ -165,48 +165,48 @@ export class ThreadProcesses {
     };
   }
 
-  private add(id: number, facts: GroupFacts | undefined): void {
-    const { far, links } = this;
-    const copy = facts && new GroupCopy(facts, far);
-    const link: Link = { copy, places: [], durable: 0, heartbeats: new Map() };
+  private add(id: number, update: GroupUpdate | undefined): void {
+    const { remote, processes } = this;
+    const proxy = update && new GroupProxy(update, remote);
+    const state: ProcessState = { proxy, logPositions: [], durable: 0, heartbeats: new Map() };
     const hosted: Hosted = {
       // Copy records and messages before sending them, because their buffers are reused.
-      recover: (record) => far.tell("recover", id, new Uint8Array(record)),
+      recover: (record) => remote.tell("recover", id, new Uint8Array(record)),
       recovered: () => this.poll(),
-      defer: () => far.tell("defer", id),
-      start: (diskId, admitted) => far.tell("start", id, diskId, admitted),
+      defer: () => remote.tell("defer", id),
+      start: (diskId, admitted) => remote.tell("start", id, diskId, admitted),
       stop: () => {
-        far.tell("stop", id);
-        if (links.delete(id) && links.size === 0) this.options.onStopped();
+        remote.tell("stop", id);
+        if (processes.delete(id) && processes.size === 0) this.options.onStopped();
       },
       // The call fails if the thread exits first. That is harmless, because exiting closes the files too.
-      close: () => far.call("closeFiles", id).catch(() => {}),
-      onDurable: (place) => {
-        const count = link.places.findLastIndex((each) => each <= place) + 1;
-        link.durable += link.places.splice(0, count).length;
-        if (count > 0) far.tell("durable", id, link.durable);
+      close: () => remote.call("closeFiles", id).catch(() => {}),
+      onDurable: (logPosition) => {
+        const count = state.logPositions.findLastIndex((each) => each <= logPosition) + 1;
+        state.durable += state.logPositions.splice(0, count).length;
+        if (count > 0) remote.tell("durable", id, state.durable);
       },
-      unreachable: (peer) => far.tell("unreachable", id, peer),
+      unreachable: (peer) => remote.tell("unreachable", id, peer),
       accept: (from, reader) => {
         if (this.unreadBytes > UNREAD_BYTES) return;
         this.unreadBytes += reader.left;
-        far.tell("receive", id, from, new Uint8Array(ENCODED.read(reader)));
+        remote.tell("receive", id, from, new Uint8Array(ENCODED.read(reader)));
       },
     };
-    this.surroundings.add(id, hosted, copy?.group);
-    links.set(id, link);
+    this.dependencies.add(id, hosted, proxy?.group);
+    processes.set(id, state);
   }
 
   private records(sequence: number): Iterator<CheckpointItem> {
-    const { far, options } = this;
+    const { remote, options } = this;
     const end = (): IteratorResult<CheckpointItem> => {
-      far.tell("endSequence", sequence);
+      remote.tell("endSequence", sequence);
       return { done: true, value: undefined };
     };
     let slice: Slice = { items: [], isLast: false };
     let at = 0;
     const load = async (): Promise<void> => {
-      slice = await far.call("nextSlice", sequence);
+      slice = await remote.call("nextSlice", sequence);
       at = 0;
     };
     return {

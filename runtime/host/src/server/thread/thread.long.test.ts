@@ -26,7 +26,7 @@ async function startThread(t: TestContext, node: Node, engine: EngineName) {
     channel.close(new Error("the thread has ended"));
   });
   await processes.poll();
-  return (ms: number) => channel.far<SleeperMethods>().call("sleep", ms);
+  return (ms: number) => channel.remote<SleeperMethods>().call("sleep", ms);
 }
 
 async function start(t: TestContext, names: string[], engine: EngineName) {

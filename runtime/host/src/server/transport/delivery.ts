@@ -21,7 +21,7 @@ const BLOCKED_REPORTS = 8;
  * `arriving`: data is queued, and some of it has arrived since the last report.
  * `blocked`: data is queued, and nothing has arrived for {@link BLOCKED_MS}.
  */
-export type DeliveryVerdict = "arriving" | "blocked" | undefined;
+export type DeliveryState = "arriving" | "blocked" | undefined;
 
 export class Delivery {
   private sentBytes = 0;
@@ -49,7 +49,7 @@ export class Delivery {
    * Handles a report from the peer, and returns what it shows about the connection.
    * @param readBytes - The number of bytes that the peer has read from this connection so far.
    */
-  onReport(readBytes: number, nowMs: number): DeliveryVerdict {
+  onReport(readBytes: number, nowMs: number): DeliveryState {
     this.baseBytes ??= readBytes;
     const receivedBytes = readBytes - this.baseBytes;
     const hasBacklog = receivedBytes < this.dueBytes;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { decode, encode, MalformedInput } from "@quorate/kernel";
 import fc from "fast-check";
 
-import { answerCodec, type Hello, helloCodec, judge, MAGIC, NEWEST_VERSION, OLDEST_VERSION } from "./handshake.ts";
+import { answerCodec, type Hello, helloCodec, checkHello, MAGIC, NEWEST_VERSION, OLDEST_VERSION } from "./handshake.ts";
 
 const own = { node: "n1", clusterToken: "s", run: "r1" };
 const hello: Hello = {
@@ -18,8 +18,8 @@ const hello: Hello = {
 const CHAIN_ID = { name: "--chain-id", value: "1", isFixed: true };
 const LIMIT = { name: "--max-txn-ops", value: "128", isFixed: false };
 
-function answerTo(change: Partial<Hello>, certificateFault?: string): ReturnType<typeof judge> {
-  return judge({ ...hello, ...change }, own, [CHAIN_ID, LIMIT], certificateFault);
+function answerTo(change: Partial<Hello>, certificateFault?: string): ReturnType<typeof checkHello> {
+  return checkHello({ ...hello, ...change }, own, [CHAIN_ID, LIMIT], certificateFault);
 }
 
 test("the handshake of version 6 is encoded as in the stored samples", () => {
@@ -47,7 +47,7 @@ test("a build with an earlier version is rejected, and a later one may extend it
   assert.equal(answerTo({ oldest: NEWEST_VERSION + 1, newest: 99 })?.reason, "version");
 });
 
-test("only another value of a fixed setting is rejected", () => {
+test("a differing setting is rejected only if it is fixed", () => {
   assert.match(answerTo({ settings: [{ ...CHAIN_ID, value: "5" }] })!.text, /^--chain-id is 1 on n1, but 5 on n2/);
   assert.equal(answerTo({ settings: [{ ...LIMIT, value: "9" }] }), undefined);
 });

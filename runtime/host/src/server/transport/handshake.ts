@@ -91,7 +91,7 @@ export const answerCodec: Codec<Answer> = union<Answer>({
  * Returns the reason to reject a hello, or undefined to accept it.
  * @param certificateFault - Why the dialler's certificate does not prove its name, if it does not.
  */
-export function judge(
+export function checkHello(
   hello: Hello,
   own: Identity,
   settings: readonly SharedSetting[],

@@ -160,7 +160,7 @@ export class Link {
   private retry: NodeJS.Timeout | undefined;
   private silentEnds = 0;
   /** Whether a node has rejected the present attempt, or its TLS has failed. Trying again soon would not help. */
-  private wasTurnedDown = false;
+  private wasRejected = false;
   /** Why the last connection or attempt failed. */
   private lastError = "not connected yet";
   /** When the link went down, or first tried to connect, by `performance.now`. */
@@ -223,7 +223,7 @@ export class Link {
   }
 
   /** Opens or closes the link for the processes' messages, as `isOpenTo` now says. */
-  review(): void {
+  applyGate(): void {
     if (this.run === undefined || this.closed || this.options.isOpenTo(this.run) === this.ready) return;
     if (this.ready) {
       this.explain("one of the two nodes no longer accepts the other");
@@ -254,7 +254,7 @@ export class Link {
     if (this.closed || this.socket !== undefined) return;
     this.retry = undefined;
     this.isExplained = false;
-    this.wasTurnedDown = false;
+    this.wasRejected = false;
     this.downSince ??= performance.now();
     this.address = this.nextAddress;
     if (this.address.port !== 0) return this.connect(resolver.attempt(this.address));
@@ -285,7 +285,7 @@ export class Link {
   check(): boolean {
     const fault = this.socket && this.options.faultOf(this.socket);
     if (fault === undefined) return true;
-    this.wasTurnedDown = true;
+    this.wasRejected = true;
     this.explain(fault, true);
     this.socket?.destroy();
     return false;
@@ -312,7 +312,7 @@ export class Link {
     const socket = this.options.dial(this.address, attempt, () => {
       if (!this.check()) return;
       isGreeted = true;
-      this.greet(socket);
+      this.sendHello(socket);
     });
     this.socket = socket;
     socket.setNoDelay(true);
@@ -328,12 +328,12 @@ export class Link {
       // An address is worth remembering only if the member is really there.
       this.confirm = () => attempt.confirm(socket.remoteAddress);
       this.options.onConnected();
-      this.review();
+      this.applyGate();
     });
     socket.on("error", (error: NodeJS.ErrnoException) => {
       refused = error.code === "ECONNREFUSED";
       const isTls = tlsFault(error) !== undefined;
-      this.wasTurnedDown ||= isTls;
+      this.wasRejected ||= isTls;
       // If the peer resets the connection instead of answering the handshake, do not record the reset as the cause. The
       // `close` handler below has a better explanation for that case.
       if (isTls || !isGreeted || this.run !== undefined) this.explain(connectFault(error), isTls);
@@ -365,7 +365,7 @@ export class Link {
         if (socket.destroyed) return;
         if (awaitedLogin !== undefined) {
           if (!isLogin(awaitedLogin, socket, "acceptor", body)) {
-            this.wasTurnedDown = true;
+            this.wasRejected = true;
             this.explain(WRONG_LOGIN, true);
             socket.destroy();
           }
@@ -379,7 +379,7 @@ export class Link {
     });
   }
 
-  private greet(socket: Socket): void {
+  private sendHello(socket: Socket): void {
     const { own, peer } = this.options;
     const login = this.options.login();
     if (login !== undefined) socket.write(loginFrame(login, socket, "dialler"));
@@ -404,7 +404,7 @@ export class Link {
     this.answer = answer;
     if (answer.type === "refused") {
       this.retryMs = LAST_RETRY_MS;
-      this.wasTurnedDown = true;
+      this.wasRejected = true;
       if (answer.reason !== "wrongNode") this.explain(`it rejects this node: ${answer.text}`);
       else this.explain(`another node answers at ${socket.remoteAddress ?? "its address"}: ${answer.text}`, true);
       this.options.onRefused(answer);
@@ -429,9 +429,9 @@ export class Link {
 
   private onReceipt(readBytes: number): void {
     this.reportedAt = performance.now();
-    const verdict = this.delivery.onReport(readBytes, this.reportedAt);
-    if (verdict === "arriving") this.options.onArriving();
-    if (verdict !== "blocked") return;
+    const state = this.delivery.onReport(readBytes, this.reportedAt);
+    if (state === "arriving") this.options.onArriving();
+    if (state !== "blocked") return;
     // The peer is reachable but none of our data arrives, so drop the connection. TCP would retransmit the lost packet
     // for 15 minutes, and block all messages behind it.
     this.explain(BLOCKED, true);
@@ -491,7 +491,7 @@ export class Link {
     if (wasUp || this.retryMs === LAST_RETRY_MS) this.out.length = 0;
     if (this.closed) return;
     // After losing a connection, redial at once to find out whether the peer is still listening.
-    const delay = wasUp ? 0 : Math.min(this.retryMs, this.wasTurnedDown ? Infinity : ABSENT_RETRY_MS);
+    const delay = wasUp ? 0 : Math.min(this.retryMs, this.wasRejected ? Infinity : ABSENT_RETRY_MS);
     if (!wasUp) this.retryMs = Math.min(LAST_RETRY_MS, this.retryMs * 2);
     this.retry = setTimeout(() => this.open(), delay);
     this.options.onDown(refused);

@@ -196,7 +196,7 @@ test("a peer is dialled ten times a second while only a port forwarder answers a
   assert.ok(!pauses.mock.calls.some(({ arguments: [, ms] }) => ms === 160 || ms === 320));
 });
 
-test("a connection that a member has meant for another one carries no urgent messages", async (t) => {
+test("a connection that was meant for another member carries no urgent messages", async (t) => {
   const [toOther, toMember] = [new Map<string, Address>(), new Map<string, Address>()];
   const [member, other] = [new End("n1", toOther), new End("n2", toMember)];
   t.after(() => Promise.all([member.transport.close(), other.transport.close()]));

@@ -43,7 +43,7 @@ import {
   HANDSHAKE_MS,
   helloCodec,
   type Identity,
-  judge,
+  checkHello,
   MAGIC,
   NEWEST_VERSION,
   type Refused,
@@ -133,7 +133,7 @@ export class Transport {
   private readonly latest = new Map<NodeId, Inbound>();
   private readonly urgent = new Writer();
   /** The peers from which a test has partitioned this node. All messages to and from them are dropped. */
-  private separated: ReadonlySet<NodeId> = new Set();
+  private partitioned: ReadonlySet<NodeId> = new Set();
   private reporting: NodeJS.Timeout | undefined;
   private intervals = 0;
   private closed = false;
@@ -180,13 +180,13 @@ export class Transport {
   /** Keeps links to exactly these nodes, and applies the changes of their addresses and gates. */
   update(peers: readonly NodeId[]): void {
     if (this.closed) return;
-    for (const each of this.inbound) this.review(each);
+    for (const each of this.inbound) this.applyGate(each);
     for (const [peer, link] of this.known) {
       const addresses = this.options.addressesOf(peer).map(formatAddress);
       // Keep a working connection to the peer's old address. The peer may not move until the address change is committed,
       // and the commit may need that peer's vote.
       const hasMoved = !link.isUp && addresses.length > 0 && !addresses.includes(formatAddress(link.address));
-      if (peers.includes(peer) && !hasMoved) link.review();
+      if (peers.includes(peer) && !hasMoved) link.applyGate();
       else {
         link.close();
         this.known.delete(peer);
@@ -231,13 +231,13 @@ export class Transport {
   }
 
   /** Simulates a partition for tests: drops all messages to and from exactly these peers. */
-  separate(peers: ReadonlySet<NodeId>): void {
-    this.separated = peers;
+  partitionFrom(peers: ReadonlySet<NodeId>): void {
+    this.partitioned = peers;
   }
 
   send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent = false): void {
     const link = this.links.get(to);
-    if (link === undefined || this.separated.has(to)) return;
+    if (link === undefined || this.partitioned.has(to)) return;
     const accepted = isUrgent && link.isUp ? this.latest.get(to)?.connection : undefined;
     if (accepted === undefined) return link.send(group, codec, message);
     const { urgent } = this;
@@ -257,7 +257,7 @@ export class Transport {
    *   "", and the message goes to the peer's address.
    */
   sendAdmission<M>(to: NodeId, run: string, codec: Codec<M>, message: M): void {
-    if (this.separated.has(to)) return;
+    if (this.partitioned.has(to)) return;
     if (run === "") return this.known.get(to)?.sendFrame(framed(codec, message, ADMISSION));
     const asking = [...this.inbound].findLast((each) => each.node === to && each.run === run);
     asking?.connection.offer(framed(codec, message, URGENT, ADMISSION));
@@ -282,7 +282,7 @@ export class Transport {
   }
 
   /** Notices that the admission process has accepted the node on an incoming connection. */
-  private review(inbound: Inbound): void {
+  private applyGate(inbound: Inbound): void {
     const { node, run, connection } = inbound;
     if (!inbound.isForThisNode || this.options.gateOf(node)?.run !== run) return;
     // A certificate that is issued to a host could not be checked in the handshake if the node's address was unknown.
@@ -359,7 +359,7 @@ export class Transport {
           }
           connection.send(loginFrame(awaitedLogin, incoming.socket, "acceptor"));
           awaitedLogin = undefined;
-        } else if (from === undefined) from = this.greet(incoming, connection, body);
+        } else if (from === undefined) from = this.answerHello(incoming, connection, body);
         else this.receive(from.node, from.wasAccepted && this.options.gateOf(from.node)?.run === from.run, body);
         done();
       },
@@ -374,7 +374,11 @@ export class Transport {
   }
 
   /** Answers a hello. Returns the connection's description if it was welcomed. */
-  private greet({ socket }: Incoming, connection: FramedConnection<Uint8Array>, body: Uint8Array): Inbound | undefined {
+  private answerHello(
+    { socket }: Incoming,
+    connection: FramedConnection<Uint8Array>,
+    body: Uint8Array,
+  ): Inbound | undefined {
     const hello = decode(helloCodec, body);
     if (hello.magic.length !== MAGIC.length || !hello.magic.every((byte, i) => byte === MAGIC[i])) {
       throw new MalformedInput("not a Quorate node");
@@ -390,7 +394,7 @@ export class Transport {
       });
       return faults.includes(undefined) ? undefined : faults[0];
     };
-    const refused = judge(hello, identity, settings, certificateFault());
+    const refused = checkHello(hello, identity, settings, certificateFault());
     const answer: Answer = refused ?? { type: "welcome", version: NEWEST_VERSION, identity, settings };
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
@@ -401,7 +405,7 @@ export class Transport {
     const isForThisNode = hello.to === identity.node;
     const inbound = { ...hello.identity, connection, isForThisNode, certificateFault, wasAccepted: false, receipt: 0 };
     this.inbound.add(inbound);
-    this.review(inbound);
+    this.applyGate(inbound);
     // The first receipt tells the dialler how many of the bytes belong to the handshake.
     connection.send(framed(uint, connection.readBytes, RECEIPT));
     // The node has probably just started, and is verified only once it has answered at its address.
@@ -410,7 +414,7 @@ export class Transport {
   }
 
   private receive(from: NodeId, isAccepted: boolean, body: Uint8Array): void {
-    if (this.separated.has(from)) return;
+    if (this.partitioned.has(from)) return;
     this.receivedBytes += body.length;
     this.receivedMessages++;
     const reader = new Reader(body);

@@ -1,7 +1,7 @@
 /**
  * Stores one state machine's large values on the node's disk. New values can wait in a buffer, because the write-ahead
  * log has them too. A single loop does all writes, in transactions of limited size. Each value is followed by a CRC-32
- * of its bytes, seeded with its reference number.
+ * of its bytes, salted with its reference number.
  *
  * A file's LMDB databases are numbered. `defragment` copies the values to a new database with the next number, and then
  * deletes the old one. If a restart finds both, it uses the old one. A database whose tree is damaged cannot be

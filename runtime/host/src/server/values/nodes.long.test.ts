@@ -11,7 +11,7 @@ import { BlobMap } from "@quorate/consensus/conformance";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { readSurvivor, writeMember } from "../founding.ts";
+import { readSurvivor, writeMember } from "../stopped-node.ts";
 import { Node } from "../node.ts";
 import { Channel } from "../thread/channel.ts";
 import { endThread } from "../thread/end-thread.ts";
@@ -82,7 +82,7 @@ test("a full disk stops the group, which has all acknowledged values when there 
   assert.equal(thrown.length, 1);
 });
 
-test("a group in a thread keeps its values through the end of that thread, and frees released ones", async (t) => {
+test("a group in a thread keeps its values when that thread ends, and frees released ones", async (t) => {
   const dataDir = temporaryDirectory(t);
   const members = new Map([["n1", { host: "127.0.0.1", port: 0 }]]);
   const node = new Node({ name: "n1", members, dataDir, onFatal: assert.ifError });
@@ -91,7 +91,7 @@ test("a group in a thread keeps its values through the end of that thread, and f
     const worker = new Worker(url, { workerData: dataDir });
     const channel = new Channel({ port: worker, errors: [], onError: assert.ifError });
     const processes = node.hostThread({ channel, onFailure: assert.ifError, onStopped() {} });
-    const blobs = channel.far<BlobMapMethods>();
+    const blobs = channel.remote<BlobMapMethods>();
     await processes.poll();
     if (run === 0) atEnd(t, () => node.stop());
     await (run === 0 ? node.start() : node.resume([1]));

@@ -46,9 +46,9 @@ export class ValueDirectory implements ValueDisk {
   }
 
   create(owner: ValueOwner): ValueFile | undefined {
-    const lack = this.lack();
-    if (lack === "") return this.add(randomBytes(8).toString("hex"), owner, undefined);
-    this.options.logger?.warn(`large values stay in memory, since ${lack}`);
+    const loadError = this.loadError();
+    if (loadError === "") return this.add(randomBytes(8).toString("hex"), owner, undefined);
+    this.options.logger?.warn(`large values stay in memory, since ${loadError}`);
     return undefined;
   }
 
@@ -57,9 +57,9 @@ export class ValueDirectory implements ValueDisk {
    * @throws HostError if `lmdb` cannot be loaded; StorageError.
    */
   open(name: string, owner: ValueOwner): ValueFile {
-    const lack = this.lack();
-    if (lack !== "") {
-      const reason = `the values in ${this.path} cannot be read, since ${lack}; nothing was modified`;
+    const loadError = this.loadError();
+    if (loadError !== "") {
+      const reason = `the values in ${this.path} cannot be read, since ${loadError}; nothing was modified`;
       throw new HostError({ code: "unusableData", reason });
     }
     const [number, ...copies] = this.list()
@@ -93,7 +93,7 @@ export class ValueDirectory implements ValueDisk {
   }
 
   /** Returns the reason why `lmdb` cannot be used, or "" if it can. */
-  private lack(): string {
+  private loadError(): string {
     try {
       (this.options.load ?? loadLmdb)();
       return "";

@@ -9,7 +9,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { nodeSettings } from "../settings/node-settings.ts";
 import { writeBackup } from "./backup.ts";
-import { recover, restore } from "./continued-cluster.ts";
+import { recover, restore } from "./restore-and-recover.ts";
 
 const [ETCD, ETHEREUM] = [1, 30];
 

@@ -8,30 +8,30 @@ import type { ReplicaOutput } from "@quorate/consensus";
 import { HostError } from "../../core/errors.ts";
 import type { GroupStatus } from "../../core/group/group.ts";
 import {
-  type GroupFacts,
+  type GroupUpdate,
   type GroupMethod,
   type GroupOutput,
   METHODS,
   type NodeGroup,
 } from "../../core/group/node-group.ts";
-import type { Far } from "./channel.ts";
+import type { Remote } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 
 /** Default timeout for a call to the worker thread. It applies unless the call's last parameter is a timeout. */
 const CALL_MS = 15_000;
 const MAX_LATENCIES = 5000;
 
-export class GroupCopy {
+export class GroupProxy {
   readonly group: NodeGroup;
-  private readonly far: Far<ToThread>;
+  private readonly remote: Remote<ToThread>;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
   private readonly latencies: number[] = [];
   private status: GroupStatus;
 
-  constructor({ fields, status }: GroupFacts, far: Far<ToThread>) {
+  constructor({ fields, status }: GroupUpdate, remote: Remote<ToThread>) {
     const { id } = fields;
     const { listeners, latencies } = this;
-    this.far = far;
+    this.remote = remote;
     this.status = status;
     const methods = METHODS.map((name) => [name, (...all: unknown[]) => this.ask(name, all)]);
     this.group = {
@@ -48,20 +48,20 @@ export class GroupCopy {
         if (!this.group.isStopped) return this.status;
         return { ...this.status, role: "follower", leader: undefined };
       },
-      reportHealth: (slow) => far.tell("askGroup", id, "reportHealth", [slow]),
-      reportArriving: (peer) => far.tell("askGroup", id, "reportArriving", [peer]),
+      reportHealth: (slow) => remote.tell("askGroup", id, "reportHealth", [slow]),
+      reportArriving: (peer) => remote.tell("askGroup", id, "reportArriving", [peer]),
       listen: (listener) => {
         listeners.add(listener);
         return () => listeners.delete(listener);
       },
       openState: async () => {
-        const { sequence, ...state } = await far.call("openState", id);
+        const { sequence, ...state } = await remote.call("openState", id);
         return { ...state, pieces: this.pieces(sequence) };
       },
     };
   }
 
-  update({ fields, status, latencies }: GroupFacts, output?: GroupOutput): void {
+  update({ fields, status, latencies }: GroupUpdate, output?: GroupOutput): void {
     Object.assign(this.group, fields);
     this.status = status;
     this.latencies.push(...latencies.slice(0, MAX_LATENCIES - this.latencies.length));
@@ -80,7 +80,7 @@ export class GroupCopy {
     return new Promise((resolve, reject) => {
       const expire = (): void => reject(new HostError({ code: "timeout", afterMs }));
       const timer = setTimeout(expire, afterMs);
-      this.far
+      this.remote
         .call("askGroup", id, method, parameters)
         .then(resolve, (error: unknown) => reject(error instanceof HostError ? error : stopped(false)))
         .finally(() => clearTimeout(timer));
@@ -88,10 +88,10 @@ export class GroupCopy {
   }
 
   private pieces(sequence: number): AsyncIterableIterator<Uint8Array> {
-    const { far } = this;
+    const { remote } = this;
     async function* all(): AsyncGenerator<Uint8Array, void> {
       for (let isLast = false; !isLast;) {
-        const slice = await far.call("nextSlice", sequence);
+        const slice = await remote.call("nextSlice", sequence);
         yield* slice.items;
         ({ isLast } = slice);
       }
@@ -100,7 +100,7 @@ export class GroupCopy {
     // block.
     return Object.assign(all(), {
       return: () => {
-        far.tell("endSequence", sequence);
+        remote.tell("endSequence", sequence);
         return Promise.resolve({ done: true, value: undefined } as const);
       },
     });

@@ -61,7 +61,7 @@ export async function writeMember(
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
 ): Promise<void> {
   const directory = await DataDirectory.open({ path: dataDir, clusterToken, nodeId: name });
-  const disk = new WaitingDisk();
+  const disk = new WriteWaiter();
   try {
     const wal = await directory.openWal(disk, () => {});
     for await (const { id, pieces, ...group } of groups) {
@@ -87,7 +87,7 @@ export async function writeMember(
 /**
  * Lets restore and recovery wait for their writes to the log and the value files, and remembers if a write has failed.
  */
-class WaitingDisk {
+class WriteWaiter {
   private failure: Error | undefined;
   private readonly values: ValueDirectory[] = [];
   private wake = (): void => {};
@@ -203,7 +203,7 @@ export async function readSurvivor(
 ): Promise<Survivor> {
   const directory = await DataDirectory.openExisting({ path: dataDir });
   const groups = new Map<number, StoredGroup | undefined>();
-  const disk = new WaitingDisk();
+  const disk = new WriteWaiter();
   const close = (): Promise<void> => disk.closeValues().then(() => directory.close());
   let states: readonly SurvivingGroup[];
   try {

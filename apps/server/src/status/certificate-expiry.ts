@@ -21,7 +21,7 @@ const WARNING_MS = 30 * DAY_MS;
  */
 const WARNING_SHARE = 0.2;
 
-export class CertificateEnds {
+export class CertificateExpiry {
   private readonly node: Pick<Node, "logger">;
   /** The certificate that expires first, keyed by its purpose: `clients` or `peers`. */
   private readonly first = new Map<string, X509Certificate>();
@@ -58,8 +58,8 @@ export class CertificateEnds {
       });
       // Among the issuer's certificates, watch only the one that expires last. A CA's renewed certificate may be listed
       // beside its old one.
-      const all = [...chain, ...byEnd(issuers).slice(-1)];
-      this.first.set(use, byEnd(all)[0]!);
+      const all = [...chain, ...byExpiry(issuers).slice(-1)];
+      this.first.set(use, byExpiry(all)[0]!);
       this.warnedMs.delete(use);
     }
   }
@@ -86,6 +86,6 @@ export class CertificateEnds {
   }
 }
 
-function byEnd(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
+function byExpiry(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
   return certificates.toSorted((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo));
 }

@@ -14,7 +14,7 @@ import { PEER } from "../ports.ts";
 import { KEPT_FILE, saveKept, withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
 import { memberRequestTls } from "../tls.ts";
-import { clusterOf, isInformed, join, type JoinedCluster, type JoinOptions, RETRY_MS } from "./join.ts";
+import { clusterOf, canDescribeCluster, join, type JoinedCluster, type JoinOptions, RETRY_MS } from "./join.ts";
 import { ADDRESSES_FILE, type KnownMember } from "./known-members.ts";
 import { CLUSTER_FILE, saveCluster } from "./saved-cluster.ts";
 
@@ -32,7 +32,7 @@ export const CLUSTER_FILES: readonly JsonFile<object>[] = [CLUSTER_FILE, KEPT_FI
  * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
-export async function findPlace(
+export async function withClusterSettings(
   settings: CompleteSettings,
   options: Pick<JoinOptions, "onWait" | "signal">,
 ): Promise<CompleteSettings | undefined> {
@@ -69,7 +69,7 @@ export async function adoptSettings(
     for (const { http } of node.clusterId === "" ? [] : members().filter((member) => member.name !== name)) {
       const asked = await fetchStatus(http, requestOf(settings));
       const isFellow = asked.type === "report" && asked.report.clusterId === node.clusterId;
-      if (isFellow && isInformed(asked.report)) return saveLacking(settings, clusterOf(asked.report, settings));
+      if (isFellow && canDescribeCluster(asked.report)) return saveLacking(settings, clusterOf(asked.report, settings));
     }
   }
 }
@@ -83,7 +83,7 @@ function saveLacking({ dataDir, given, services, kept }: CompleteSettings, clust
   saveKept(dataDir, cluster.kept);
   saveCluster(dataDir, cluster);
   const reason = `its cluster has ${lacking.join(", ")}, which its settings lack. The next start takes that over`;
-  throw new ServerError({ code: "passing", reason });
+  throw new ServerError({ code: "transient", reason });
 }
 
 function requestOf(settings: CompleteSettings): RequestOptions {
@@ -94,12 +94,12 @@ function requestOf(settings: CompleteSettings): RequestOptions {
  * Turns the errors that a restart cures into temporary ones. With `--rejoin`, a restart moves rejected data aside and
  * rejoins the cluster. It also lets a cluster resume from this node's disk.
  */
-export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
+export function asTransientError(settings: CompleteSettings, error: unknown): unknown {
   const cause = error instanceof ServerError ? error.cause : error;
-  if (cause instanceof ServerError && cause.data.code === "passing") return cause;
+  if (cause instanceof ServerError && cause.data.code === "transient") return cause;
   if (!(cause instanceof HostError)) return error;
-  if (cause.data.code === "resumes") return new ServerError({ code: "passing", reason: cause.message }, cause);
+  if (cause.data.code === "resumes") return new ServerError({ code: "transient", reason: cause.message }, cause);
   if (cause.data.code !== "directoryRejected" || !settings.rejoin) return error;
   const reason = `the data in ${settings.dataDir} is rejected: ${cause.data.reason}. The next start sets it aside and rejoins the cluster`;
-  return new ServerError({ code: "passing", reason }, cause);
+  return new ServerError({ code: "transient", reason }, cause);
 }

@@ -12,7 +12,7 @@ import { memberAddress, readOrigin, readSurvivor, type Survivor, writeMember } f
 import type { Member } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
-import { catalogue, USUAL_SERVICES } from "../catalogue.ts";
+import { catalogue, DEFAULT_SERVICES } from "../catalogue.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { readKept, saveKept } from "../settings/kept-settings.ts";
 import {
@@ -21,7 +21,7 @@ import {
   type Progress,
   readBackup,
   reporting,
-  type SavedFrom,
+  type SourceCluster,
   type SavedGroup,
 } from "./backup.ts";
 import { bumpRevisions, hasRevisionIn } from "./bump-revision.ts";
@@ -56,7 +56,7 @@ export interface RestoreOptions {
 type Check = (backup: Pick<Restored, "cluster" | "groups">) => Promise<void>;
 
 export interface Restored {
-  readonly cluster: SavedFrom;
+  readonly cluster: SourceCluster;
   readonly groups: readonly SavedGroup[];
   /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
   readonly hasRevision: boolean;
@@ -165,7 +165,7 @@ interface SurvivingService extends Omit<SavedGroup, "bytes"> {
 }
 
 /** Describes the data that a recovered cluster would start with, so that the operator can confirm the recovery. */
-export interface Remains {
+export interface SurvivingData {
   readonly formerName: string;
   readonly clusterId: string;
   /** The other members of the old cluster, as far as this node knows. */
@@ -190,7 +190,7 @@ export interface Remains {
  */
 export async function recover(
   options: RecoverOptions,
-  confirm: (remains?: Remains) => boolean | Promise<boolean>,
+  confirm: (surviving?: SurvivingData) => boolean | Promise<boolean>,
 ): Promise<string | undefined> {
   const { dataDir, name, address, bumpRevision, progress } = options;
   refuseIncompleteRestore(dataDir);
@@ -216,7 +216,7 @@ export async function recover(
   try {
     if (services.length === 0 && left.length > 0) throw nothingToRecover(dataDir);
     const hasRevision = await hasRevisionIn(services, bumpRevision);
-    const remains = {
+    const survivingData = {
       formerName: survivor.name,
       clusterId: clusterIdentity?.id ?? "",
       others: survivor.members,
@@ -226,7 +226,7 @@ export async function recover(
       left: left.map((service) => service.name),
       hasRevision,
     };
-    if (!(await confirm(remains))) return undefined;
+    if (!(await confirm(survivingData))) return undefined;
     const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
     const groups = bumpRevisions(surviving, bumpRevision);
     const fresh = freshDirectory(dataDir);
@@ -238,7 +238,7 @@ export async function recover(
       },
     );
     const withData = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
-    const running = saved?.services ?? USUAL_SERVICES;
+    const running = saved?.services ?? DEFAULT_SERVICES;
     saveKept(fresh, kept);
     saveCluster(fresh, {
       clusterToken,

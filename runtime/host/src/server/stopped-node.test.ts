@@ -14,7 +14,7 @@ import { DataDirectory } from "@quorate/storage";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { initialState, readSurvivor, writeMember } from "./founding.ts";
+import { initialState, readSurvivor, writeMember } from "./stopped-node.ts";
 import type { Group } from "../core/group/group.ts";
 import { Node } from "./node.ts";
 import { groupRecordCodec } from "../core/group/records.ts";
@@ -164,7 +164,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
   });
 }
 
-test("a survivor shows that it had discarded its state", async (t) => {
+test("a recovery reports that the surviving member had discarded its state", async (t) => {
   const dataDir = temporaryDirectory(t);
   const kind = () => ({ name: "journal", machine: new Journal() });
   const member = { name: "n1", dataDir, founders: ["n1"], clusterToken: TOKEN, origin: ORIGIN };
