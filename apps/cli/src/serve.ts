@@ -4,13 +4,7 @@ import { isError } from "@quorate/kernel";
 import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
-import {
-  type CompleteSettings,
-  withClusterSettings,
-  nodeSettings,
-  RunningNode,
-  asTransientError,
-} from "@quorate/server";
+import { type CompleteSettings, finalSettings, nodeSettings, RunningNode, asTransientError } from "@quorate/server";
 import { saveCompileCache } from "@quorate/server/compile-cache";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
@@ -135,7 +129,7 @@ export async function runNode(
     const stop = new AbortController();
     void ended.then(() => stop.abort());
     const onWait = (reason: string) => terminal.write(`${given.name} is waiting for ${reason}\n`);
-    settings = await withClusterSettings(given, { onWait, signal: stop.signal });
+    settings = await finalSettings(given, { onWait, signal: stop.signal });
     // The node was stopped while it was still waiting to start.
     if (settings === undefined) return;
     const { name } = settings;

@@ -14,5 +14,5 @@ export { type Addresses, type Leadership, RunningNode, type RunningNodeOptions }
 export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { resolveSettings } from "./settings/resolve.ts";
-export { withClusterSettings, asTransientError } from "./members/cluster-settings.ts";
+export { finalSettings, asTransientError } from "./members/cluster-settings.ts";
 export { pauseServiceThreads } from "./threads/service-thread.ts";

@@ -53,7 +53,7 @@ export interface Leadership {
 }
 
 export interface RunningNodeOptions {
-  /** The result of `nodeSettings`. If `join` or `rejoin` is set, pass it through `withClusterSettings` first. */
+  /** The result of `nodeSettings`. If `join` or `rejoin` is set, pass it through `finalSettings` first. */
   readonly settings: CompleteSettings;
   /** The file system to store data on. Default: the local disk. */
   readonly disk?: Disk;
@@ -116,11 +116,7 @@ export class RunningNode {
     const { settings } = options;
     const { name, cluster } = settings;
     if (settings.membership === "joining") {
-      throw new ServerError({
-        code: "node",
-        node: name,
-        reason: "has not joined its cluster: call withClusterSettings first",
-      });
+      throw new ServerError({ code: "node", node: name, reason: "has not joined its cluster: call finalSettings" });
     }
     this.options = options;
     this.clientTls = settings.clientTls;

@@ -7,7 +7,7 @@ import { consoleLog, type Log } from "@quorate/net/log";
 import { createLogger, forwardingLogger, type Logger } from "@quorate/net/logging";
 import {
   type CompleteSettings,
-  withClusterSettings,
+  finalSettings,
   RunningNode,
   type RunningNodeOptions,
   asTransientError,
@@ -105,7 +105,7 @@ export class Embedded {
     const { beforeStart, afterStart, ownServices, compared = [] } = (this.additions = additions);
     const { serverLogger: logger, stopping } = this;
     const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
-    const settings = await withClusterSettings(this.settings, { onWait, signal: stopping.signal });
+    const settings = await finalSettings(this.settings, { onWait, signal: stopping.signal });
     if (settings === undefined || stopping.signal.aborted) throw this.closedError("never");
     const onFatal = (error: unknown): void => void this.fail(publicError(asTransientError(settings, error)));
     const node = new RunningNode({ settings: { ...settings, compared }, logger, ownServices, onFatal });

@@ -66,15 +66,15 @@ export class Files {
 
   async open(path: string, mode: OpenMode): Promise<OpenFile> {
     const verb = mode === "create" ? "create" : "open";
-    return new OpenFile(path, await promisedValue<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)));
+    return new OpenFile(path, await resultOf<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return promised("rename", from, (done) => this.disk.rename(from, to, done));
+    return completionOf("rename", from, (done) => this.disk.rename(from, to, done));
   }
 
   unlink(path: string): Promise<void> {
-    return promised("delete", path, (done) => this.disk.unlink(path, done));
+    return completionOf("delete", path, (done) => this.disk.unlink(path, done));
   }
 
   /** Creates a directory. Resolves to whether it is new. */
@@ -89,11 +89,11 @@ export class Files {
   }
 
   list(path: string): Promise<readonly string[]> {
-    return promisedValue<readonly string[]>("list", path, (done) => this.disk.list(path, done));
+    return resultOf<readonly string[]>("list", path, (done) => this.disk.list(path, done));
   }
 
   syncDirectory(path: string): Promise<void> {
-    return promised("sync", path, (done) => this.disk.syncDirectory(path, done));
+    return completionOf("sync", path, (done) => this.disk.syncDirectory(path, done));
   }
 
   /**
@@ -156,9 +156,7 @@ export class OpenFile {
     while (filled < length) {
       const rest = filled === 0 ? bytes : bytes.subarray(filled);
       const at = position + filled;
-      const count = await promisedValue<number>("read", this.path, (done) =>
-        this.raw.read(rest, rest.length, at, done),
-      );
+      const count = await resultOf<number>("read", this.path, (done) => this.raw.read(rest, rest.length, at, done));
       if (count === 0) break;
       filled += count;
     }
@@ -166,27 +164,27 @@ export class OpenFile {
   }
 
   write(from: Uint8Array, length: number, position: number): Promise<void> {
-    return promised("write", this.path, (done) => this.raw.write(from, length, position, done));
+    return completionOf("write", this.path, (done) => this.raw.write(from, length, position, done));
   }
 
   writeDurably(from: Uint8Array, length: number, position: number): Promise<void> {
-    return promised("write", this.path, (done) => this.raw.writeDurably(from, length, position, done));
+    return completionOf("write", this.path, (done) => this.raw.writeDurably(from, length, position, done));
   }
 
   sync(): Promise<void> {
-    return promised("sync", this.path, (done) => this.raw.sync(done));
+    return completionOf("sync", this.path, (done) => this.raw.sync(done));
   }
 
   size(): Promise<number> {
-    return promisedValue<number>("measure", this.path, (done) => this.raw.size(done));
+    return resultOf<number>("measure", this.path, (done) => this.raw.size(done));
   }
 
   close(): Promise<void> {
-    return promised("close", this.path, (done) => this.raw.close(done));
+    return completionOf("close", this.path, (done) => this.raw.close(done));
   }
 }
 
-function promised(operation: string, path: string, run: (done: Done) => void): Promise<void> {
+function completionOf(operation: string, path: string, run: (done: Done) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     run((error) => {
       if (error === null) resolve();
@@ -195,7 +193,7 @@ function promised(operation: string, path: string, run: (done: Done) => void): P
   });
 }
 
-function promisedValue<T>(operation: string, path: string, run: (done: Callback<T>) => void): Promise<T> {
+function resultOf<T>(operation: string, path: string, run: (done: Callback<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     run((error, value) => {
       if (error === null && value !== undefined) resolve(value);

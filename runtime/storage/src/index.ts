@@ -10,14 +10,7 @@ export { otherLogs, placeLog } from "./log-directory.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
 export { replaceFile } from "./replace-file.ts";
 export { type DiskOperation, type DiskFault, SimulatedDisk } from "./simulated-disk.ts";
-export {
-  copiesOf,
-  repairSmallFile,
-  type ParseFields,
-  readOrEmpty,
-  readSmallFile,
-  writeSmallFile,
-} from "./small-file.ts";
+export { copiesOf, repairSmallFile, readOrEmpty, readSmallFile, writeSmallFile } from "./small-file.ts";
 export { syncDirectorySync } from "./sync-directory.ts";
 export { scanBlocks } from "./unreadable-blocks.ts";
 export { Wal } from "./wal.ts";

@@ -6,7 +6,7 @@
 import { type Addresses, type ConnectOptions, readAddresses } from "@quorate/client";
 import { catalogue, readText } from "@quorate/server/settings";
 
-import { CliError } from "../errors.ts";
+import { CliError, usage } from "../errors.ts";
 import { type ClusterFlags, localEndpoints, tlsOf } from "./endpoints.ts";
 
 export interface ClientFlags extends ClusterFlags {
@@ -29,10 +29,7 @@ export function targetOf(flags: ClientFlags): Target {
   const url = flags.endpoints ?? usual ?? localEndpoints(flags.portBase, port!).join(",");
   const addresses = addressesOf(url);
   if (addresses.protocol === "memory") {
-    throw new CliError({
-      code: "usage",
-      reason: "memory:// exists only inside one process, so no command can reach it",
-    });
+    throw usage("memory:// exists only inside one process, so no command can reach it");
   }
   const tls = tlsOf(flags, addresses.isSecure);
   const token = addresses.protocol === "chubby" && process.env["QUORATE_TOKEN"];

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import type { ExperimentFlags, Experiments } from "./experiment.ts";
 
@@ -20,10 +20,7 @@ export async function experiment(protocol: string, flags: ExperimentFlags, termi
   const experiments = await experimentsOf(protocol);
   const names = [...experiments.keys()];
   if (names.length === 0) {
-    throw new CliError({
-      code: "usage",
-      reason: `${protocol} has no experiments; to draw a run with --svg, add --seed`,
-    });
+    throw usage(`${protocol} has no experiments; to draw a run with --svg, add --seed`);
   }
   const measure = experiments.get(flags.experiment ?? names[0]!);
   if (measure === undefined) {

@@ -59,11 +59,7 @@ function modelNamed(name: string | undefined): ConsistencyModel | undefined {
   throw new CliError({ code: "usage", reason });
 }
 
-async function judgeFile(
-  file: string,
-  model: ConsistencyModel | undefined,
-  budget: number | undefined,
-): Promise<FileResult> {
+async function judgeFile(file: string, model: ConsistencyModel | undefined, budget?: number): Promise<FileResult> {
   try {
     const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
     return judgeHistory(history, model ?? defaultModel(history), budget === undefined ? {} : { budget });

@@ -13,7 +13,7 @@ import {
   traceText,
 } from "@quorate/lab";
 
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { writeDiagram } from "./diagram.ts";
 import { findingText, replayCommand, runFrom, orUsageError } from "./protocols.ts";
@@ -47,10 +47,7 @@ export async function replay(text: string, flags: ReplayFlags, terminal: Termina
 /** Prints a trace file. It has the events of a run but not its code, so nothing is simulated. */
 function print(file: string, flags: ReplayFlags, terminal: Terminal): ExitStatus {
   if (flags.shrink === true) {
-    throw new CliError({
-      code: "usage",
-      reason: "--shrink needs a run, because a trace file cannot be simulated again",
-    });
+    throw usage("--shrink needs a run, because a trace file cannot be simulated again");
   }
   const trace = readTrace(file);
   writeEvents(trace, flags, terminal);

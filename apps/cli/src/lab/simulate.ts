@@ -16,7 +16,7 @@ import {
   traceText,
 } from "@quorate/lab";
 
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus, usage } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
@@ -88,10 +88,7 @@ function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Termina
   const options = { history: flags.history !== undefined, ...(tracer === undefined ? {} : { spectator: tracer }) };
   const outcome = orUsageError(() => play(subject, run, options));
   if (flags.history !== undefined && isModule(subject.name)) {
-    throw new CliError({
-      code: "usage",
-      reason: '--history writes key-value histories; to judge your own, add "linearizable" to the module',
-    });
+    throw usage('--history writes key-value histories; to judge your own, add "linearizable" to the module');
   }
   if (flags.history !== undefined) writeFileSync(flags.history, outcome.history ?? "");
   if (tracer !== undefined) {

@@ -4,7 +4,7 @@ import { hasCode, pause, QuorateError } from "@quorate/calls";
 import { processName } from "@quorate/client";
 
 import type { ClientFlags } from "../cluster/target.ts";
-import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
@@ -82,10 +82,7 @@ class Candidate {
 
   constructor(lock: NamedLock, command: readonly string[], flags: HoldFlags, terminal: Terminal) {
     if (lock.protocol === "chubby" && flags.ttl !== undefined) {
-      throw new CliError({
-        code: "usage",
-        reason: "--ttl cannot be used with Chubby, whose master chooses the lease time of sessions",
-      });
+      throw usage("--ttl cannot be used with Chubby, whose master chooses the lease time of sessions");
     }
     this.lock = lock;
     this.command = command;

@@ -196,7 +196,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const split = splitOf(seen);
   const summaries =
     split === undefined
-      ? seen.groups.map((group) => groupSummary(group, alarmsOf(seen, group.name), paint))
+      ? seen.groups.map((group) => summary(group, alarmsOf(seen, group.name), paint))
       : [paint("red", split)];
   summaries.push(...sizeLines(seen), ...snapshotsOf(seen));
   const chain = chainOf(seen);
@@ -303,11 +303,7 @@ function commitOf({ nodes }: Survey, name: string): number {
   return Math.max(...groups.filter((each) => each.name === name).map((each) => each.commitIndex));
 }
 
-function groupSummary(
-  group: GroupSurvey,
-  alarms: ReadonlyMap<string, readonly string[]>,
-  paint: Terminal["paint"],
-): string {
+function summary(group: GroupSurvey, alarms: ReadonlyMap<string, readonly string[]>, paint: Terminal["paint"]): string {
   const { name, leader, term, voters, able, quorum, spare } = group;
   const of = `${able.length} of ${counted(voters.length, "voter")}`;
   if (!quorum) {

@@ -32,7 +32,7 @@ export const CLUSTER_FILES: readonly JsonFile<object>[] = [CLUSTER_FILE, KEPT_FI
  * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
-export async function withClusterSettings(
+export async function finalSettings(
   settings: CompleteSettings,
   options: Pick<JoinOptions, "onWait" | "signal">,
 ): Promise<CompleteSettings | undefined> {

@@ -86,8 +86,8 @@ export class Outbound implements Flushable {
    * The streams that are waiting to send, in arrival order. Each has queued bytes and room in its own flow-control
    * window. Entries before `head` have already been served.
    */
-  private waiting: SendingStream[] = [];
-  /** Index of the first waiting stream in `waiting`. */
+  private ready: SendingStream[] = [];
+  /** Index of the first waiting stream in `ready`. */
   private head = 0;
   private pumping = false;
   /**
@@ -240,7 +240,7 @@ export class Outbound implements Flushable {
   part(stream: SendingStream, bytes: Uint8Array): void {
     let start = 0;
     // Streams that are already waiting go first.
-    while (stream.queuedBytes === 0 && this.head === this.waiting.length) {
+    while (stream.queuedBytes === 0 && this.head === this.ready.length) {
       const size = Math.min(bytes.length - start, stream.sendWindow, this.window, this.maxFrame);
       if (size <= 0 || this.transportBytes >= this.transportLimit) break;
       const at = this.reserve(frameHeaderBytes + size);
@@ -317,7 +317,7 @@ export class Outbound implements Flushable {
   widened(stream: SendingStream): void {
     if (stream.queuedBytes === 0 || stream.sendWindow <= 0 || stream.inLine) return;
     stream.inLine = true;
-    this.waiting.push(stream);
+    this.ready.push(stream);
     this.pump();
   }
 
@@ -416,22 +416,18 @@ export class Outbound implements Flushable {
 
   /** Sends one frame of each waiting stream in turn, while the connection's window allows it. */
   private pump(): void {
-    if (this.pumping || this.head === this.waiting.length) return;
+    if (this.pumping || this.head === this.ready.length) return;
     this.pumping = true;
-    while (
-      this.head < this.waiting.length &&
-      this.window > 0 &&
-      this.length + this.writingBytes < this.transportLimit
-    ) {
-      this.sendQueued(this.waiting[this.head++]!);
+    while (this.head < this.ready.length && this.window > 0 && this.length + this.writingBytes < this.transportLimit) {
+      this.sendQueued(this.ready[this.head++]!);
       if (this.head >= 1024) {
-        this.waiting = this.waiting.slice(this.head);
+        this.ready = this.ready.slice(this.head);
         this.head = 0;
       }
     }
     this.pumping = false;
-    if (this.head === this.waiting.length) {
-      this.waiting.length = 0;
+    if (this.head === this.ready.length) {
+      this.ready.length = 0;
       this.head = 0;
     }
   }
@@ -461,7 +457,7 @@ export class Outbound implements Flushable {
     this.release();
     this.sentContent = true;
     if (stream.queuedBytes > 0) {
-      this.waiting.push(stream);
+      this.ready.push(stream);
       return;
     }
     stream.inLine = false;

@@ -359,7 +359,7 @@ export class Transport {
           }
           connection.send(loginFrame(awaitedLogin, incoming.socket, "acceptor"));
           awaitedLogin = undefined;
-        } else if (from === undefined) from = this.answerHello(incoming, connection, body);
+        } else if (from === undefined) from = this.onHello(incoming, connection, body);
         else this.receive(from.node, from.wasAccepted && this.options.gateOf(from.node)?.run === from.run, body);
         done();
       },
@@ -374,7 +374,7 @@ export class Transport {
   }
 
   /** Answers a hello. Returns the connection's description if it was welcomed. */
-  private answerHello(
+  private onHello(
     { socket }: Incoming,
     connection: FramedConnection<Uint8Array>,
     body: Uint8Array,
