@@ -6,7 +6,7 @@ export {
   convert,
   convertBack,
   markConverted,
-  mendConverted,
+  repairConverted,
   parseState,
   stateIn,
   unconvertedFiles,

@@ -27,7 +27,7 @@ import {
   markConverted,
   mayBeginEmpty,
   memberName,
-  mendConverted,
+  repairConverted,
   nameAfter,
   nodeDirectory,
   parseState,
@@ -98,7 +98,8 @@ export class ZooKeeperProcess {
   async run(): Promise<void> {
     const { config, terminal, signal } = this;
     for (const note of config.notes) terminal.warn(`${config.file}: ${note}`);
-    for (const file of mendConverted(config)) terminal.warn(`quorate: ${file} was damaged, and has been written again`);
+    for (const file of repairConverted(config))
+      terminal.warn(`quorate: ${file} was damaged, and has been written again`);
     for (; !signal.aborted; await pause(REJOIN_MS, { signal })) {
       const place = await this.withData(await this.readPlacement());
       try {

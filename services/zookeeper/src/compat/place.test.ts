@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { inProperties } from "@quorate/testkit/platform";
 
 import { nameAfter } from "../ensemble/member-names.ts";
-import { markConverted, mendConverted, unconvertedFiles } from "../migration/conversion.ts";
+import { markConverted, repairConverted, unconvertedFiles } from "../migration/conversion.ts";
 import { mayBeginEmpty, placeOf } from "./place.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
 
@@ -64,7 +64,7 @@ test("the list of converted files survives damage to one copy, and does not hide
   markConverted(config);
   const list = path.join(config.dataLogDir, "quorate.replaced");
   writeFileSync(list, "");
-  assert.deepEqual(mendConverted(config), [list]);
+  assert.deepEqual(repairConverted(config), [list]);
   writeFileSync(list, "");
   writeFileSync(path.join(folder, "log.2"), "");
   assert.deepEqual(unconvertedFiles(config), ["log.2"]);

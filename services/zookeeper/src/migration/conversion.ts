@@ -57,7 +57,7 @@ export function markConverted(config: ZooConfig): void {
 }
 
 /** Restores a damaged copy of the list of converted files, and returns the paths of those that it has restored. */
-export function mendConverted(config: ZooConfig): readonly string[] {
+export function repairConverted(config: ZooConfig): readonly string[] {
   return repairSmallFile(path.join(config.dataLogDir, CONVERTED_LIST), parseList);
 }
 
