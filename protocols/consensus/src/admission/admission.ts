@@ -373,7 +373,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.change({ quarantine: { type: "clusterReplaced", peer } });
   }
 
-  /** Quarantines the disk for good if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
+  /** Quarantines the disk if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
   protected noticeLostData(): void {
     const reporters = this.trusted.filter((report) => isOutdated(this.state, report));
     // A disk that the memberships do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also

@@ -82,7 +82,7 @@ function changesIn(configuration: Configuration): number {
 
 /**
  * Returns the change of members that puts `id` in place of its member's present id. The new disk starts as a learner,
- * and a voter's disk votes once it has caught up. The list is empty if the configuration has that id or a later one.
+ * and a voter's disk votes once it has caught up. The member keeps its address and its election priority. The list is empty if the configuration has that id or a later one.
  */
 export function replacementIn(configuration: Configuration, id: NodeId): readonly MembershipChange[] {
   const former = listedId(configuration, nameOf(id));

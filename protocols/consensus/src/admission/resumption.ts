@@ -105,6 +105,7 @@ export function resumed(
     learners: othersOf(members(configuration)),
     promotable: othersOf([...configuration.voters, ...configuration.promotable]),
     removed: configuration.removed,
+    // A member with the election priority 0 never leads. The source is the only voter, so it must be able to.
     traits: configuration.traits.map(({ node, address, priority }) => {
       return { node: newIdOf(node), address, priority: nameOf(node) === state.name ? priority || 1 : priority };
     }),

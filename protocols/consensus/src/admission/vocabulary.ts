@@ -79,7 +79,7 @@ export interface ClusterIdentity {
   readonly id: string;
   /** The names of the first voters. */
   readonly founders: readonly NodeId[];
-  /** The founders that were present. Only these disks ever have their members' plain names as ids. */
+  /** The founders that were present. In a group's log, only these disks ever have their members' plain names as ids. */
   readonly disks: readonly FoundingDisk[];
   readonly origin: Origin;
   /** If this cluster has resumed another from rolled-back disks, the time of day at which it did, in milliseconds. */
@@ -136,7 +136,7 @@ export interface PersistentState extends Knowledge {
   readonly quarantine: Quarantine | undefined;
 }
 
-/** Why a disk must never vote or serve again. It keeps its data, so that an operator can still recover from it. */
+/** Why a disk must not vote or serve again, unless the cluster resumes from it. It keeps its data, so that an operator can still recover from it. */
 export type Quarantine =
   /**
    * The disk does not fit its cluster's history. `peer` says how that was found:
@@ -263,7 +263,7 @@ export interface PeerStatus {
 }
 
 /**
- * Why a node cannot go on with its disk. A {@link Quarantine} is stored and lasts for good. The other reasons are worked
+ * Why a node cannot go on with its disk. A {@link Quarantine} is stored. The other reasons are worked
  * out again after a restart.
  */
 export type StopReason =
