@@ -77,7 +77,7 @@ export function patchFetch(patches: Patches): void {
         return dispatch(process, socket, url, request, handler as OldHandler | NewHandler);
       }
       // undici's `MockAgent` is a fake, like a replaced `fetch`.
-      if ("isMockActive" in dispatcher) return original();
+      if ("disableNetConnect" in dispatcher) return original();
       throw escape(process, "a socket", `fetch ${url.href}`);
     });
   }

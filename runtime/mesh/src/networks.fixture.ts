@@ -17,7 +17,7 @@ mesh.on("change", print).on("join", print);
 mesh.on("leave", ({ name }) => console.log(`${name} has left`));
 
 // Socket.IO recognizes a crashed server by the address in this list. No event reports the list's changes.
-const channel = new Channel(mesh, "socket.io", () => undefined);
+const channel = new Channel(mesh, "socket.io");
 setInterval(
   () => console.log(`Socket.IO at ${Array.from(channel["listed"]().values(), String).toSorted().join(" ")}`),
   500,

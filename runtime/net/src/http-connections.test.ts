@@ -19,7 +19,7 @@ async function serve(handler: HttpHandler, onUpgrade?: HttpOptions["onUpgrade"])
     connections.close();
     await port.close();
   };
-  return { address, warned, close };
+  return { address, warned, close, port };
 }
 
 test("requests are answered, and an error of a handler closes only its connection", async () => {
@@ -78,6 +78,17 @@ test("pipelined requests are handled one after the other, and their number is li
   assert.deepEqual(events, ["/a:x", "end", "/b:x", "end"]);
   await send(post("/c", "keep-alive").repeat(130));
   assert.deepEqual(warned, ["too many pipelined requests"]);
+});
+
+test("a port that is closing finishes its response, and tells the client not to send another request", async (t) => {
+  const { address, close, port } = await serve((_request, response) => {
+    void port.close(60_000);
+    response.writeHead(200, { "content-length": 5 }).end("hello");
+  });
+  t.after(close);
+  const socket = net.connect(address);
+  socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  assert.match((await socket.toArray()).join(""), /^Connection: close\r\n[^]*\r\nhello$/m);
 });
 
 test("a worker thread reads requests in JavaScript before Node 22, and natively since", async (t) => {

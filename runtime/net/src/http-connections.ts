@@ -87,7 +87,7 @@ export class HttpConnections {
     this.server = createServer({ ...limits, IncomingMessage: Request }, (request, response) => {
       this.open.get(request.socket)?.handshakeDone();
       this.latest.set(request.socket, response);
-      if (this.isDraining) response.shouldKeepAlive = false;
+      if (this.isDraining) response.setHeader("Connection", "close");
       const fail = (error: unknown): void => {
         warnings?.warn(endpoint(request.socket), "a request could not be handled", error);
         response.destroy();
@@ -143,7 +143,7 @@ export class HttpConnections {
   /** Closes a connection now if it is idle, and otherwise after its last response. */
   private drain(socket: Socket): void {
     const response = this.latest.get(socket);
-    if (response !== undefined) response.shouldKeepAlive = false;
+    if (response?.headersSent === false) response.setHeader("Connection", "close");
     if (!this.isDraining) this.server.closeIdleConnections();
     this.isDraining = true;
   }

@@ -1,6 +1,6 @@
 /** Prometheus metrics whose values are read only when they are scraped. Hot paths then just increment plain fields. */
 
-import { Counter, Gauge, Histogram, type Registry, Summary } from "prom-client";
+import { Counter, Gauge, type Registry, Summary } from "prom-client";
 
 /** Reports one value; `labels` has a value for each label name of the metric. */
 export type Report = (value: number, labels?: Readonly<Record<string, string>>) => void;
@@ -92,19 +92,12 @@ export class SampledMetrics {
 
   /** A summary: the number, sum and quantiles of observations. */
   summary(name: string, help: string, read: () => Observed): void {
-    this.register(name, new SampledSummary(name, help, read));
+    this.register(name, new SampledSeries("summary", name, help, () => quantilesOf(name, read())));
   }
 
   /** A histogram, with buckets for each combination of labels. */
   histogram(name: string, help: string, read: () => readonly Distribution[]): void {
-    const histogram = new Histogram({ name, help, registers: [] });
-    const empty = histogram.get();
-    const get: Histogram["get"] = async () => {
-      const values = read().flatMap((each) => seriesOf(name, each));
-      return { ...(await empty), values };
-    };
-    // Override both methods, because prom-client builds the text format from `getForPromString`.
-    this.register(name, Object.assign(histogram, { get, getForPromString: get }));
+    this.register(name, new SampledSeries("histogram", name, help, () => read().flatMap((one) => seriesOf(name, one))));
   }
 
   close(): void {
@@ -112,34 +105,40 @@ export class SampledMetrics {
     this.names.length = 0;
   }
 
-  private register(name: string, metric: Counter | Gauge | Histogram | Summary): void {
+  private register(name: string, metric: Counter | Gauge | Summary): void {
     this.registry.registerMetric(metric);
     this.names.push(name);
   }
 }
 
-class SampledSummary extends Summary {
-  private readonly name: string;
-  private readonly help: string;
-  private readonly read: () => Observed;
+type Sample = Awaited<ReturnType<Summary["get"]>>;
 
-  constructor(name: string, help: string, read: () => Observed) {
+/**
+ * A summary or a histogram whose series come from a function. It extends `Summary` in both cases, because the registry
+ * reads a summary through the public method `get`, but a histogram through a private one.
+ */
+class SampledSeries extends Summary {
+  private readonly type: unknown;
+  private readonly read: () => Sample["values"];
+
+  constructor(type: "summary" | "histogram", name: string, help: string, read: () => Sample["values"]) {
     super({ name, help, registers: [] });
-    this.name = name;
-    this.help = help;
+    this.type = type;
     this.read = read;
   }
 
-  override async get(): ReturnType<Summary["get"]> {
-    const { name, help } = this;
-    const { count, sum, quantiles } = this.read();
-    const values = [...quantiles].map(([quantile, value]) => ({ labels: { quantile }, value }));
-    const totals = [
-      { metricName: `${name}_sum`, labels: {}, value: sum },
-      { metricName: `${name}_count`, labels: {}, value: count },
-    ];
-    return { ...(await super.get()), name, help, values: [...values, ...totals] };
+  override async get(): Promise<Sample> {
+    // The cast is needed because prom-client declares an enum of numbers for what are really the types' names.
+    return { ...(await super.get()), type: this.type as Sample["type"], values: this.read() };
   }
+}
+
+function quantilesOf(name: string, { count, sum, quantiles }: Observed) {
+  return [
+    ...Array.from(quantiles, ([quantile, value]) => ({ labels: { quantile }, value })),
+    { metricName: `${name}_sum`, labels: {}, value: sum },
+    { metricName: `${name}_count`, labels: {}, value: count },
+  ];
 }
 
 function seriesOf(name: string, { labels, buckets }: Distribution) {

@@ -80,6 +80,21 @@ test("an instance still answers after it has cleaned up an empty namespace", asy
   assert.equal((await near.fetchSockets()).length, 1);
 });
 
+test("a namespace gets no more requests once it has been cleaned up, or has another adapter", async (t) => {
+  const { meshes, near, far } = await twoServers(t, 60_000, { cleanupEmptyChildNamespaces: true });
+  far.of(/^\/team-/);
+  const client = await connect(t, far, "/team-1");
+  const names = ["/", "/team-1"];
+  for (const name of names) far.of(name).on("ask", (answer) => answer(name));
+  const ask = async () => (await Promise.all(names.map((name) => near.of(name).serverSideEmitWithAck("ask")))).flat();
+  assert.deepEqual(await ask(), names);
+  client.close();
+  await until(() => !far._nsps.has("/team-1"));
+  assert.deepEqual(await ask(), ["/"]);
+  far.adapter(createAdapter(meshes[1]!, { key: "other" }));
+  assert.deepEqual(await ask(), []);
+});
+
 test("disconnectSockets(true) closes the connections of another instance's clients", async (t) => {
   const { near, far } = await twoServers(t);
   await connect(t, far);

@@ -4,6 +4,8 @@
  * Decision 0060 explains why it does not extend Socket.IO's `ClusterAdapter`.
  */
 
+import { EventEmitter } from "node:events";
+
 import { checkTimeout, QuorateError } from "@quorate/calls";
 import { checkOptionNames, type OptionNames, shownValue, unreachable } from "@quorate/kernel";
 import { CLOCK_TOLERANCE_MS } from "@quorate/mesh";
@@ -84,20 +86,14 @@ export function createAdapter(mesh: Mesh, options: MeshAdapterOptions = {}): Ser
   const channels = new WeakMap<Server, Channel<Message>>();
   // Socket.IO calls this with `new` for each namespace, so it cannot be an arrow function.
   return function (namespace: Namespace) {
-    const { server } = namespace;
-    const channel: Channel<Message> =
-      channels.get(server) ??
-      new Channel(mesh, key, (name) => {
-        const adapter = server._nsps.get(name)?.adapter;
-        return adapter instanceof MeshAdapter && adapter.channel === channel ? adapter : undefined;
-      });
-    channels.set(server, channel);
+    const channel = channels.get(namespace.server) ?? new Channel<Message>(mesh, key);
+    channels.set(namespace.server, channel);
     return new MeshAdapter(namespace, channel, timeoutMs);
   };
 }
 
 class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
-  readonly channel: Channel<Message>;
+  private readonly channel: Channel<Message>;
   private readonly namespace: Namespace;
   private readonly timeoutMs: number;
   private readonly joinTimes = new JoinTimes();
@@ -112,11 +108,17 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     this.namespace = namespace;
     this.timeoutMs = timeoutMs;
     this.channel = channel;
+    channel.receivers.set(namespace.name, this);
     this.on("join-room", (room: Room, id: string) => this.joinTimes.onJoin(id, room, this.lateCallMs ?? Date.now()));
     this.on("leave-room", (room: Room, id: string) => this.joinTimes.onLeave(id, room));
   }
 
+  get isInUse(): boolean {
+    return this.namespace.adapter === this;
+  }
+
   override close(): void {
+    this.channel.receivers.delete(this.namespace.name);
     // Dynamic namespaces come and go, but the main one closes only with its server.
     if (this.namespace.name === "/") this.channel.close();
   }
@@ -253,9 +255,10 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
       case "fetch":
         return super.fetchSockets(optionsOf(message.to)).then((sockets: Socket[]) => reply(sockets.map(detailsOf)));
       case "emit":
-        return this.namespace._onServerSideEmit(message.packet);
+        // A namespace's own `emit` sends to its clients. The one that it has overridden calls the server's listeners.
+        return void EventEmitter.prototype.emit.apply(this.namespace, message.packet);
       case "emitWithAck":
-        return this.namespace._onServerSideEmit([...message.packet, once(reply)]);
+        return void EventEmitter.prototype.emit.apply(this.namespace, [...message.packet, once(reply)]);
       default:
         return unreachable(message);
     }

@@ -18,6 +18,8 @@ export type Reply = (answer: unknown, isForClients?: boolean) => void;
 
 /** Handles another server's messages for one namespace. If it throws or rejects, the mesh logs the error. */
 export interface Receiver<Message> {
+  /** False once the application has given its server another adapter. Socket.IO does not close the former one. */
+  readonly isInUse: boolean;
   onMessage(message: Message, reply: Reply): unknown;
 }
 
@@ -62,12 +64,13 @@ const GOSSIP_MS = 5000;
 
 export class Channel<Message> {
   readonly mesh: Mesh;
+  /** The adapter of each namespace that this server has, by the namespace's name. */
+  readonly receivers: Map<string, Receiver<Message>> = new Map();
   private readonly topic: string;
   /** The open servers, each with its member's address as its value. */
   private readonly servers: MeshPresence;
   /** The servers that have said that they are open, and that the presence has not listed yet. */
   private readonly newcomers = new Map<string, { readonly address: string; readonly untilMs: number }>();
-  private readonly find: (namespace: string) => Receiver<Message> | undefined;
   /** Notices and responses travel separately, so the parts of one can arrive between those of the other. */
   private readonly notices = new Wire();
   private readonly responses = new Wire(this.notices.id);
@@ -78,13 +81,9 @@ export class Channel<Message> {
   private unsubscribe: (() => void) | undefined;
   private hasWarned = false;
 
-  /**
-   * @param find - Returns the adapter of a namespace, if this server has it.
-   * @throws MeshError `closed`
-   */
-  constructor(mesh: Mesh, key: string, find: (namespace: string) => Receiver<Message> | undefined) {
+  /** @throws MeshError `closed` */
+  constructor(mesh: Mesh, key: string) {
     this.mesh = mesh;
-    this.find = find;
     this.topic = `${key}#`;
     this.servers = mesh.reservedPresence(key);
     this.subscribe();
@@ -172,8 +171,8 @@ export class Channel<Message> {
       if (address === undefined || this.warnIfClosed()) return;
       for (const part of this.partsOf(response, isForClients)) this.mesh.tell(address, responsesFor(from), part);
     };
-    const receiver = this.find(notice.namespace);
-    if (receiver === undefined) return respond({ type: "absent", number });
+    const receiver = this.receivers.get(notice.namespace);
+    if (receiver?.isInUse !== true) return respond({ type: "absent", number });
     return receiver.onMessage(notice.message, (answer, isForClients) =>
       respond({ type: "answer", number, answer }, isForClients),
     );
