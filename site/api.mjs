@@ -5,6 +5,7 @@
 import { Application } from "typedoc";
 import { MarkdownPageEvent } from "typedoc-plugin-markdown";
 
+import { assertFound, rewritten } from "../tools/build/rewrite.mjs";
 import { entryPoints } from "./entry-points.mjs";
 
 /**
@@ -48,6 +49,8 @@ const GROUP = /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|
  * a relative link would lead nowhere in an editor's tooltip.
  */
 const HELP = /(?<=See )docs\/troubleshooting\.md(#[\w-]+)/g;
+/** What {@link compact} looks for in TypeDoc's pages. */
+const COMPACTED = [/\n\*{3}\n/, /^#+ Inherited from$/m, /^#+ Parameters$/m, /\| Description \|/, /^#+ Returns$/m];
 
 /** Writes `index.md` and the pages of the entry points. */
 export async function writeApi(directory) {
@@ -56,7 +59,9 @@ export async function writeApi(directory) {
     entryPoints: entryPoints().map(({ types }) => types),
     out: directory,
   });
+  const originals = [];
   typedoc.renderer.on(MarkdownPageEvent.END, (page) => {
+    originals.push(page.contents);
     const text = compact(page.contents).replaceAll(HELP, "[troubleshooting](../troubleshooting.md$1).");
     page.contents = page.model.name === APPENDIX ? asAppendix(text, page.model.parent.name) : text;
   });
@@ -67,11 +72,12 @@ export async function writeApi(directory) {
   }
   await typedoc.generateOutputs(project);
   if (typedoc.logger.hasErrors()) throw new Error("TypeDoc has failed");
+  for (const pattern of [...COMPACTED, HELP]) assertFound(originals, pattern);
 }
 
 function asAppendix(text, entryPoint) {
   const head = `# Types within ${entryPoint}\n\nThe signatures of \`${entryPoint}\` use these types. They cannot be imported.`;
-  return `---\nsearch: false\n---\n\n${text.replace(/^# .*/, head)}`;
+  return `---\nsearch: false\n---\n\n${rewritten(text, /^# .*/, head)}`;
 }
 
 /**
@@ -83,7 +89,7 @@ function compact(text) {
   const sections = text.replaceAll("\n***\n", "").split(/^(?=#{2,} )/m);
   const kept = sections.map((section, i) => {
     // Give the page's title an anchor that cannot collide with a declaration's anchor.
-    if (i === 0) return section.replace(/^# .*/, "$& {#the-page}");
+    if (i === 0) return rewritten(section, /^# .*/, "$& {#the-page}");
     const [, level, title, rest] = /^(#+) (.*)\n*([^]*)/.exec(section);
     signature = /^> .*/.exec(rest)?.[0] ?? signature;
     if (/\{#.*\}$|^Constructor$/.test(title)) return `${level.slice(0, 3)} ${title}\n\n${rest}`;

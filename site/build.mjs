@@ -5,6 +5,7 @@ import path from "node:path";
 import { preview } from "vite";
 import { build } from "vitepress";
 
+import { rewritten } from "../tools/build/rewrite.mjs";
 import { writeApi } from "./api.mjs";
 import { homePage } from "./home.mjs";
 import { writePages } from "./pages.mjs";
@@ -24,7 +25,7 @@ export async function buildSite(base) {
   cpSync("package/build/site", `${PAGES}/public/lab`, { recursive: true, filter });
   // Tell the lab where the site is, so that it links to the site's pages (apps/web/src/page/site.ts).
   const lab = `${PAGES}/public/lab/index.html`;
-  writeFileSync(lab, readFileSync(lab, "utf8").replace("<title>", '<meta name="site" content="../" /><title>'));
+  writeFileSync(lab, rewritten(readFileSync(lab, "utf8"), /<title>/, '<meta name="site" content="../" /><title>'));
   await build("site", { base, outDir: path.join(SERVED, base) });
 }
 

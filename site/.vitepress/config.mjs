@@ -1,34 +1,41 @@
 import { slug } from "github-slugger";
 
+import { rewritten } from "../../tools/build/rewrite.mjs";
 import { typeHovers } from "../hovers.mjs";
 import { sidebar } from "../pages.mjs";
 import { searchOptions } from "../search.mjs";
 
 const ICON = "lab/icon.svg";
 
-/**
- * A Vite plugin that fixes the ARIA roles and labels of the theme's search for screen readers. The theme marks its
- * dialog as a button, and nests links inside options.
- */
-const searchRoles = {
-  name: "search-roles",
-  enforce: "pre",
-  transform(code, id) {
-    if (!id.endsWith("VPLocalSearchBox.vue")) return undefined;
-    return code
-      .replace(/role="button"[^]*?aria-haspopup="listbox"/, 'role="dialog" aria-modal="true"')
-      .replace(/(:id="'localsearch-item-[^]*?role="option")\s*>\s*<a/, 'role="none"><a $1')
-      .replace(/:aria-label="\[.*/, "")
-      .replaceAll("<kbd :aria-label", '<kbd role="img" :aria-label');
-  },
+/** The changes to the theme's components for screen readers: each file's patterns, with their replacements. */
+const ARIA_FIXES = {
+  // The theme marks its search dialog as a button, and nests links inside options.
+  "VPLocalSearchBox.vue": [
+    [/role="button"[^]*?aria-haspopup="listbox"/, 'role="dialog" aria-modal="true"'],
+    [/(:id="'localsearch-item-[^]*?role="option")\s*>\s*<a/, 'role="none"><a $1'],
+    [/:aria-label="\[.*/, ""],
+    [/<kbd :aria-label/g, '<kbd role="img" :aria-label'],
+  ],
+  // The theme has a main landmark on every page except the home page.
+  "VPHome.vue": [[/class="VPHome"/, '$& role="main"']],
 };
 
-/** A Vite plugin that gives the home page a main landmark, which the theme has only on other pages. */
-const homeLandmark = {
-  name: "home-landmark",
-  enforce: "pre",
-  transform: (code, id) => (id.endsWith("VPHome.vue") ? code.replace('class="VPHome"', '$& role="main"') : undefined),
-};
+/** Returns a Vite plugin that rewrites one of the theme's components, and fails if the theme no longer has it. */
+function ariaFix([file, fixes]) {
+  let isFound = false;
+  return {
+    name: `aria-${file}`,
+    enforce: "pre",
+    transform(code, id) {
+      if (!id.endsWith(file)) return undefined;
+      isFound = true;
+      return fixes.reduce((text, fix) => rewritten(text, ...fix), code);
+    },
+    generateBundle() {
+      if (!isFound) throw new Error(`the theme no longer has ${file}`);
+    },
+  };
+}
 
 export default {
   title: "Quorate",
@@ -47,7 +54,7 @@ export default {
     config({ renderer: { rules } }) {
       // Add `v-pre`, because Vue would otherwise evaluate `{{ … }}` in inline code.
       const render = rules.code_inline;
-      rules.code_inline = (...all) => render(...all).replace("<code", "<code v-pre");
+      rules.code_inline = (...all) => rewritten(render(...all), /<code/, "<code v-pre");
       // Mark the range in a benchmark's figure, such as "12 ms (9–15)", so that the style can give it a line of its own.
       const renderText = rules.text;
       rules.text = (...all) =>
@@ -55,7 +62,7 @@ export default {
     },
   },
   vite: {
-    plugins: [searchRoles, homeLandmark],
+    plugins: Object.entries(ARIA_FIXES).map(ariaFix),
     // Raise the warning limit for the search index. It is one large file, but is only loaded at the first search.
     build: { chunkSizeWarningLimit: 1500 },
   },

@@ -3,8 +3,8 @@
  * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can
  * all load that. It is not minified, so that a user can read the line that a stack trace names.
  */
-import { chmodSync, writeFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { chmodSync, existsSync, writeFileSync } from "node:fs";
+import { createRequire, isBuiltin } from "node:module";
 import path from "node:path";
 
 import { bundle } from "./bundler.mjs";
@@ -12,6 +12,7 @@ import * as hostGlobals from "./host-globals.mjs";
 import { lmdbBinaries, writeLmdb } from "./lmdb.mjs";
 import { dependencies, entries, peers } from "./manifest.mjs";
 import { prologueOf, writeNodeFiles } from "./node-files.mjs";
+import { rewritten } from "./rewrite.mjs";
 
 /** The programs of worker threads. The source locates them with `builtFile`, by the name of their file. */
 const WORKERS = [
@@ -32,9 +33,13 @@ const CLIENT_CHUNKS = [
   { name: "etcd-client", test: /\bclient[\\/]src[\\/]etcd[\\/]etcd\.ts$/ },
 ];
 const HOST_GLOBALS = "tools/build/host-globals.mjs";
+const REQUIRE = /\brequire\("([^"]+)"\)/g;
 
 /** Replaces `import.meta.url`. It has a fallback, because a user's bundle has no `__filename` if it is an ES module. */
 const OWN_URL = `process.getBuiltinModule("node:url").pathToFileURL(typeof __filename === "string" ? __filename : "bundle.js").href`;
+
+/** Turns the path of an EthereumJS package's CommonJS build into that of its ES modules, as arguments of `replace`. */
+const TO_ES_MODULE = [/cjs(.index.js)$/, "esm$1"];
 
 /** Writes the server code into `directory`, and returns the source files that went into it. */
 export async function writeServerCode(directory) {
@@ -74,10 +79,14 @@ function realTimers() {
 }
 
 /** Rewrites how a chunk loads packages, so that it also works in Jest and after a user has bundled it. */
-function withPortableLoading(code) {
+function withPortableLoading(code, { fileName, imports, dynamicImports }) {
   // Jest runs `import()` only with an experimental flag.
   const required = code.replaceAll(/\bimport(\("[^"]+"\))/g, "Promise.resolve().then(() => require$1)");
-  return required.replaceAll(/\brequire\("([^"]+)"\)/g, (call, specifier) => {
+  // The bundler knows what the chunk loads, so a call that it writes in another form cannot go unnoticed.
+  const found = new Set(Array.from(required.matchAll(REQUIRE), ([, specifier]) => specifier.replace(/^\.\//, "")));
+  const missed = [...imports, ...dynamicImports].filter((specifier) => !found.has(specifier));
+  if (missed.length > 0) throw new Error(`${fileName} loads ${missed.join(", ")} in a way that we cannot rewrite`);
+  return required.replaceAll(REQUIRE, (call, specifier) => {
     // A user's bundle has no `require` for Node's own modules if it is an ES module.
     if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
     if (!(packageOf(specifier) in peers)) return call;
@@ -93,9 +102,11 @@ function withPortableLoading(code) {
  * does nothing if the ES modules are missing, as they are after a tool such as Next.js has copied only the files that it traced.
  */
 function returnOfEsModule(specifier) {
+  const file = rewritten(createRequire(import.meta.url).resolve(specifier), ...TO_ES_MODULE);
+  if (!existsSync(file)) throw new Error(`${specifier} no longer has its ES modules in ${file}`);
   return `try {
     const load = globalThis.process.getBuiltinModule("node:module").createRequire(__filename);
-    return load(load.resolve("${specifier}").replace(/cjs(.index.js)$/, "esm$1"));
+    return load(load.resolve("${specifier}").replace(${TO_ES_MODULE[0]}, "${TO_ES_MODULE[1]}"));
   } catch {}`;
 }
 

@@ -33,7 +33,10 @@ export async function writeBrowserCode(directory) {
  * module that they keep. Without the marks, they would keep every codec and frozen table, with all that those refer to.
  */
 function markedPure(file, text) {
-  const values = statementsOf(file, text).flatMap(({ declarations = [] }) => declarations.map(({ init }) => init));
+  const statements = statementsOf(file, text);
+  if (statements.some(({ declaration }) => declaration?.declarations !== undefined))
+    throw new Error(`${file} declares a variable within an export, where we would not mark it`);
+  const values = statements.flatMap(({ declarations = [] }) => declarations.map(({ init }) => init));
   const mark = (code, { start, end }) =>
     `${code.slice(0, start)}/* @__PURE__ */ (() => (${code.slice(start, end)}))()${code.slice(end)}`;
   return values.filter((value) => value !== null && !isInert(value)).reduceRight(mark, text);

@@ -5,22 +5,33 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
+import { assertFound } from "../build/rewrite.mjs";
 import { workspaces } from "../workspaces.mjs";
 import { statementsOf } from "./syntax.mjs";
 
 const COMMENT = /\/\*\*(?:[^*]|\*(?!\/))*\*\//.source;
+const ASYNC_DISPOSE = /\[Symbol\.asyncDispose\]/;
 /** Declares `Symbol.asyncDispose`, which a project lacks unless it has Node's types or the target `esnext`. */
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />\n';
+const INDENTATION = /^(?: {4})+/gm;
+/** Matches neighbouring lines that import from the same file. */
+const SIMILAR_IMPORTS = /^(import|export|export type) \{ .* \}( from ".*";\n)(?:\1 \{ .* \}\2)+/gm;
+/** Matches an import that works only in this repository, because it names a workspace or a source file. */
+const UNPUBLISHED_IMPORT = /\b(from|import)\W+(@quorate\/[\w/-]+|\.[\w./-]+\.ts\b)/;
 
 /** @param peers - Names of packages that users install if they need the types. */
 export function writeTypeFiles(directory, entries, peers) {
   const files = new TypeFiles(entries, peers);
   for (const { types } of entries) files.keepAll(types);
-  for (const [file, text] of files.texts()) {
+  const texts = new Map(files.texts());
+  for (const pattern of [INDENTATION, SIMILAR_IMPORTS, ASYNC_DISPOSE]) assertFound([...texts.values()], pattern);
+  for (const [file, text] of texts) {
+    const [unpublished] = UNPUBLISHED_IMPORT.exec(text.replaceAll(new RegExp(COMMENT, "g"), "")) ?? [];
+    if (unpublished !== undefined) throw new Error(`${file} has an import that we cannot rewrite: ${unpublished}`);
     mkdirSync(path.dirname(path.join(directory, file)), { recursive: true });
     writeFileSync(
       path.join(directory, file),
-      text.replaceAll(/^(?: {4})+/gm, (all) => "\t".repeat(all.length / 4)),
+      withJoinedImports(text).replaceAll(INDENTATION, (all) => "\t".repeat(all.length / 4)),
     );
   }
   // The browser entry points are ES modules, so their types must be in `.d.mts` files. Those may re-export from both
@@ -74,8 +85,8 @@ class TypeFiles {
     return Array.from(this.parts, ([file, parts]) => {
       const kept = parts.filter(({ isKept }) => isKept).map((part) => this.textOf(file, part));
       // Append `export {}`, because a declaration file without it would export all of its declarations.
-      const text = withJoinedImports([...kept, "export {};\n"].join("\n"));
-      return [this.placeOf(file), /\[Symbol\.asyncDispose\]/.test(text) ? DISPOSABLE + text : text];
+      const text = [...kept, "export {};\n"].join("\n");
+      return [this.placeOf(file), ASYNC_DISPOSE.test(text) ? DISPOSABLE + text : text];
     });
   }
 
@@ -170,6 +181,5 @@ function specifierPart(statement, { type, local, imported, exported, exportKind 
 
 /** Joins neighbouring lines that import from the same file. */
 function withJoinedImports(text) {
-  const lines = /^(import|export|export type) \{ .* \}( from ".*";\n)(?:\1 \{ .* \}\2)+/gm;
-  return text.replaceAll(lines, (all, kind, from) => all.replaceAll(` }${from}${kind} {`, ","));
+  return text.replaceAll(SIMILAR_IMPORTS, (all, kind, from) => all.replaceAll(` }${from}${kind} {`, ","));
 }
