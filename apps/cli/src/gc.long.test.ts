@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 /** Runs a process that keeps allocating objects that survive a while, and returns its young generation's largest size. */
@@ -24,4 +24,11 @@ function peakYoungMegabytes(setUp: string): number {
 test("the young generation stays small under a load that otherwise makes it grow", () => {
   const [usual, limited] = [peakYoungMegabytes(""), peakYoungMegabytes("limitYoungGeneration();")];
   assert.ok(limited < usual / 2, `it grew to ${limited} MB with the limit, and to ${usual} MB without`);
+});
+
+test("V8 knows the flag that sets the heap's growth", () => {
+  const program = `(await import("${new URL("gc.js", import.meta.url).href}")).collectSooner();`;
+  // V8 only prints a line about an unknown flag, and goes on.
+  const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program]);
+  assert.deepEqual([status, String(stderr)], [0, ""]);
 });

@@ -19,7 +19,7 @@ type Body = (context: TestContext) => unknown;
 
 const CALM = { seeds: 3, faults: [] } as const;
 // These references are saved before any simulation, as a library would save them.
-const saved = { setTimeout, sleep: promisify(setTimeout), setImmediate, stat: fs.stat };
+const saved = { setTimeout, sleep: promisify(setTimeout), setImmediate, clearImmediate, stat: fs.stat };
 
 async function failureOf(options: SimulateOptions, body: Body) {
   const error = await simulate(options, body).catch((thrown: unknown) => thrown);
@@ -86,6 +86,7 @@ test("timers can be cleared and refreshed, and run after promises and immediates
     clearTimeout(setTimeout(mark, 1, "cleared"));
     clearTimeout(Number(setTimeout(mark, 1, "cleared by id")));
     clearImmediate(setImmediate(mark, "cleared"));
+    saved.clearImmediate(setImmediate(mark, "cleared by the saved function"));
     const refreshed = setTimeout(mark, 10, "refreshed");
     const interval = setInterval(mark, 4, "interval");
     setTimeout(mark, 0, "timeout");

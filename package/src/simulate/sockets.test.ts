@@ -8,6 +8,7 @@ import net from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import tls from "node:tls";
 
 import { until } from "@quorate/testkit/wait";
 import { WebSocket, WebSocketServer } from "ws";
@@ -138,6 +139,36 @@ test("a connection that outlives its run is reported with advice", async () => {
   });
   assert.match(message, /through an old connection.*create its pool inside/);
 });
+
+test("a write to a real connection is an escape, but one to a socket that a fake has never connected is not", async (t) => {
+  const server = net.createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const real = net.connect((server.address() as net.AddressInfo).port, "127.0.0.1");
+  t.after(() => (real.destroy(), server.close()));
+  await once(real, "connect");
+  const { message } = await failureOf(CALM, () => real.write("a"));
+  assert.match(message, /through an old connection \(write\)/);
+  await simulate(CALM, () => {
+    // Without a socket to wrap, Node creates a handle of its own. Its types do not allow that.
+    const unconnected = new tls.TLSSocket(undefined as never);
+    unconnected.cork();
+    unconnected.write("a");
+  });
+});
+
+test("a connection to a real address is stopped before the operating system sees it", async () => {
+  for (const address of ["127.0.0.1", "::1"]) {
+    const { message } = await failureOf(CALM, () => once(net.connect(1, address), "connect"));
+    assert.match(message, /through a socket \(connect to port 1\)/);
+  }
+});
+
+test("a server with allowHalfOpen can answer after its client has ended", () =>
+  simulate(CALM, async ({ host }) => {
+    const answer = (socket: net.Socket) => socket.resume().on("end", () => setTimeout(() => socket.end("late"), 100));
+    host("server", () => net.createServer({ allowHalfOpen: true }, answer).listen(7));
+    assert.equal(await text((await connected("server")).end()), "late");
+  }));
 
 test("a response has its host's date, and a real server afterwards has the real one", async (t) => {
   const create = () => http.createServer(({ url }, response) => response.writeHead(200, url === "/" ? {} : []).end());

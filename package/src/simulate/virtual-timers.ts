@@ -9,7 +9,7 @@
  * So we let Node create its usual timer object, and take it over in an async hook: the real timer is postponed for
  * weeks, and the simulator calls its callback. Every way to start a timer passes through that hook, including
  * `timers/promises` and `util.promisify(setTimeout)`. The price is that we use fields which Node does not document.
- * The package's tests run this on each supported version of Node.
+ * docs/internals/private-members.md lists them.
  */
 
 import { AsyncResource } from "node:async_hooks";

@@ -29,9 +29,14 @@ async function open(t, title) {
 test("pg", async (t) => {
   const { password } = new URL(ORDERS_URL);
   const client = new pg.Client(Object.assign(new URL(ORDERS_URL), { password: "wrong" }).href);
+  const reported = {};
+  client.connection.on("parameterStatus", (status) => (reported[status.parameterName] = status.parameterValue));
+  client.connection.on("backendKeyData", ({ processID }) => (reported.processID = processID));
   await Object.assign(client, { password: () => password }).connect();
   t.after(() => client.end());
   assert.ok(client.connection.stream instanceof Socket);
+  assert.equal(client.connection.stream.listenerCount("data"), 1);
+  assert.deepEqual([reported.client_encoding, reported.processID], ["UTF8", client.processID]);
   assert.equal(client.processID, (await client.query("SELECT pg_backend_pid() AS pid")).rows[0].pid);
   assert.equal(typeof client.secretKey, "number");
   assertMethods(client.connection, "query", "parse", "bind", "execute", "sync");

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { storedJson } from "@quorate/testkit/stored-files";
@@ -105,4 +107,14 @@ test("a mistake in a module is an error that names it, and never a pass", async 
       assert.equal(status, 2);
     }
   }
+});
+
+test("a module in TypeScript is loaded by its project's tsx if Node cannot do that itself", (t) => {
+  const file = path.join(temporaryDirectory(t), "counter.mts");
+  writeFileSync(file, `${readFileSync(moduleWith(t, ONE_COUNTER), "utf8")} type Count = number;`);
+  const packages = fileURLToPath(new URL("../../../../node_modules", import.meta.url));
+  const program = `await (await import("${new URL("modules.js", import.meta.url).href}")).loadModule(process.argv[1]);`;
+  // This needs a process of its own, because tsx would go on to load the modules of all later tests.
+  const env = { ...process.env, NODE_PATH: packages };
+  execFileSync(process.execPath, ["--input-type=module", "--eval", program, file], { env });
 });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { createBlock } from "@ethereumjs/block";
 import { createEVM, type EVM } from "@ethereumjs/evm";
-import { bytesToHex } from "@ethereumjs/util";
+import { bytesToHex, hexToBytes } from "@ethereumjs/util";
 import { Random } from "@quorate/kernel";
 
 import { instructionRuns } from "./instruction-runs.ts";
@@ -58,4 +58,19 @@ test("random programs give the same results as in unmodified EthereumJS, also wh
     const expected = await resultOf(plain, code, gas);
     assert.deepEqual(await resultOf(own, code, gas), expected, `${bytesToHex(code)} ${gas}`);
   }
+});
+
+// The results would be the same without the library's private members, so only this test notices if they change.
+test("the library analyses a contract once, and leaves a run of simple instructions to our loop", async () => {
+  const options = { rules, isTraced: () => false, onProgress: () => undefined };
+  const evm = await createEVM({ common: rules, customOpcodes: instructionRuns(options) });
+  const steps: string[] = [];
+  evm.events.on("step", ({ opcode }) => void steps.push(opcode.name));
+  // The code has an MCOPY, at which the library asks for the analysis, a jump, and two MLOADs, of which the first
+  // makes the memory grow.
+  const code = hexToBytes("0x5f5f5f5e6007565b5f515f51");
+  const [first, second] = [await evm.runCode({ code }), await evm.runCode({ code })];
+  assert.equal(second.exceptionError, undefined);
+  assert.deepEqual(steps, ["PUSH0", "MCOPY", "MLOAD", "PUSH0", "MCOPY", "MLOAD"]);
+  assert.equal(second.runState!.validJumps, first.runState!.validJumps);
 });

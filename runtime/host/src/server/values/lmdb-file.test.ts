@@ -140,6 +140,16 @@ test("a scan reports an unreadable block, and erases it only if it may, so that 
   assert.deepEqual(lostIn(file), [50]);
 });
 
+test("the sizes from LMDB's statistics agree with the file and its values", async (t) => {
+  const { dataDir, name, mdb } = await stored(t);
+  const { diskBytes, usedBytes } = directory(t, dataDir).open(name, OWNER).sizes();
+  const fileBytes = fs.statSync(mdb).size;
+  assert.ok(
+    1_000_000 <= usedBytes && usedBytes <= diskBytes && diskBytes <= fileBytes,
+    `${usedBytes} of ${diskBytes} bytes are used, and the file has ${fileBytes}`,
+  );
+});
+
 test("the space of deleted values is used again, and defragment returns it while values are written", async (t) => {
   const { dataDir, name } = await stored(t);
   const disk = directory(t, dataDir);
