@@ -13,7 +13,7 @@ export interface Clock {
   /** The timers to use, if they are not the real ones. */
   readonly timers: Timers | undefined;
   /** A job checks the clock at least this often, because timers do not notice when the clock is set or the machine was suspended. */
-  readonly mostPauseMs: number;
+  readonly maxPauseMs: number;
   /**
    * A client asks for a job's lock a random moment after the due time, of at most this many milliseconds and a tenth of the period.
    * Otherwise the client whose clock is furthest ahead would run all jobs.
@@ -29,7 +29,7 @@ export interface Clock {
 export const REAL_CLOCK: Clock = {
   now: () => Date.now(),
   timers: undefined,
-  mostPauseMs: 1000,
+  maxPauseMs: 1000,
   spreadMs: 100,
   queueAfterMs: 2000,
 };
@@ -38,7 +38,7 @@ export const REAL_CLOCK: Clock = {
 export const TEST_CLOCK: Clock = {
   now: () => globalThis.Date.now(),
   timers: globalThis,
-  mostPauseMs: LONGEST_TIMER_MS,
+  maxPauseMs: LONGEST_TIMER_MS,
   spreadMs: 0,
   queueAfterMs: 0,
 };

@@ -8,7 +8,7 @@ const CONFLICT_MS = 10_000;
  * Minimum number of attempts before giving up, because a single attempt can use up the whole deadline, for example
  * during a failover.
  */
-const LEAST_ATTEMPTS = 5;
+const MIN_ATTEMPTS = 5;
 
 export class Conflicts {
   private readonly limit: Limit | undefined;
@@ -27,7 +27,7 @@ export class Conflicts {
    * @throws the limit's error if the call has ended meanwhile.
    */
   async wait(): Promise<void> {
-    if (++this.attempts >= LEAST_ATTEMPTS && performance.now() > this.deadline) {
+    if (++this.attempts >= MIN_ATTEMPTS && performance.now() > this.deadline) {
       throw new QuorateError("conflict", REASON);
     }
     const { limit } = this;

@@ -167,7 +167,7 @@ class Scheduler {
     const spreadMs = Math.random() * Math.min(clock.spreadMs, periodMs / 10);
     while (!signal.aborted && pollMs > 0 && due > clock.now()) {
       const leftMs = due - clock.now();
-      const stepMs = Math.max(0, Math.min(leftMs, clock.mostPauseMs, pollMs));
+      const stepMs = Math.max(0, Math.min(leftMs, clock.maxPauseMs, pollMs));
       await pause(stepMs + (stepMs === leftMs ? spreadMs : 0), { signal }, clock.timers);
       pollMs -= stepMs;
     }
@@ -321,7 +321,7 @@ class Scheduler {
   /** Pauses until a time, but no longer than the clock may go unchecked. */
   private pauseTowards(time: number, options: PauseOptions): Promise<void> {
     const { clock } = this;
-    return pause(Math.max(0, Math.min(time - clock.now(), clock.mostPauseMs)), options, clock.timers);
+    return pause(Math.max(0, Math.min(time - clock.now(), clock.maxPauseMs)), options, clock.timers);
   }
 
   /** Logs that a due time has passed without a run, at most once a minute. */

@@ -60,17 +60,17 @@ test("a signal ends the call also while the cluster does not answer, and a late 
 
 test("calls with equal options join together, and get their tokens in order although one request fails", async () => {
   const answers = [1, 9, undefined, 5, 10];
-  let [running, mostRunning] = [0, 0];
+  let [running, maxRunning] = [0, 0];
   const q = clientWith(async () => {
     const token = answers.shift();
-    mostRunning = Math.max(mostRunning, ++running);
+    maxRunning = Math.max(maxRunning, ++running);
     await new Promise(setImmediate);
     running--;
     if (token === undefined) throw new QuorateError("unavailable", "no answer", "unknown");
     return heldPlace(token).place;
   });
   const tokens = await Promise.all([1, 2, 3, 4].map(() => q.semaphore("pool", 4, ({ token }) => token)));
-  assert.deepEqual([tokens, mostRunning], [[1, 5, 9, 10], 3]);
+  assert.deepEqual([tokens, maxRunning], [[1, 5, 9, 10], 3]);
 });
 
 test("during an outage, calls with different options do not wait for each other's timeouts", async (t) => {

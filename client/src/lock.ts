@@ -115,7 +115,7 @@ export const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLDER_OPTIONS, share
 export type ExclusiveOptions = Omit<LockOptions, "shared">;
 export const EXCLUSIVE_OPTIONS: OptionNames<ExclusiveOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
 
-const MOST_DELAY_MS = 60_000;
+const MAX_DELAY_MS = 60_000;
 
 /** Names this process for people who want to know who holds a lock. */
 export function processName(): string {
@@ -130,7 +130,7 @@ export function processName(): string {
 export function lockRequest(name: string, options: LockOptions, defaultValue: string): LockRequest {
   const { ttlMs, lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
   const ttlSeconds = ttlSecondsOf(ttlMs);
-  checkWholeNumber("lockDelayMs", lockDelayMs, 0, MOST_DELAY_MS);
+  checkWholeNumber("lockDelayMs", lockDelayMs, 0, MAX_DELAY_MS);
   checkText("value", value);
   checkFlag("shared", isShared);
   return { name, value, permits: 1, isShared, ifFree: false, ttlSeconds, lockDelayMs };

@@ -102,7 +102,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
 };
 export const TIMEOUT_MS = 10_000;
 /** The part of `close`'s time that is kept for aborted work to stop and release its locks: this share, but at most this many milliseconds. */
-const STOPPING = { share: 1 / 5, mostMs: 3000 };
+const STOPPING = { share: 1 / 5, maxMs: 3000 };
 
 /**
  * Creates a client. The connection is opened on the first call.
@@ -581,7 +581,7 @@ export class Quorate {
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, this.timeoutMs);
     const drainMs =
-      options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.mostMs);
+      options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.maxMs);
     if (this.ended === undefined) {
       // Set the promise before aborting, because abort listeners may call `close` again.
       this.ended = Promise.resolve().then(() => this.end(timeoutMs, drainMs));

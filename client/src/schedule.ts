@@ -30,7 +30,7 @@ export interface Schedule {
 
 const CRON_OPTIONS: OptionNames<CronSchedule> = { cron: true, timeZone: true };
 /** Due times of a cron expression have to be counted one by one, so we stop at this number. That takes about 0.1 s. */
-const MOST_MISSED = 1000;
+const MAX_MISSED = 1000;
 
 let library: { readonly Cron: typeof Cron } | undefined;
 
@@ -86,7 +86,7 @@ async function cronSchedule(schedule: CronSchedule): Promise<Schedule> {
     latest: (time) => times.previousRuns(1, new Date(time + 1))[0]!.getTime(),
     countBetween(from, to) {
       let count = 0;
-      for (let due = next(from); due < to && count < MOST_MISSED; due = next(due)) count++;
+      for (let due = next(from); due < to && count < MAX_MISSED; due = next(due)) count++;
       return count;
     },
   };

@@ -11,9 +11,9 @@ import { LazyAbort } from "./signals.ts";
 /** The default TTL of locks and registrations. */
 const TTL_MS = 10_000;
 /** etcd grants no shorter lease than this. */
-const LEAST_TTL_MS = 2000;
+const MIN_TTL_MS = 2000;
 /** About 23 days, which a timer can still measure. */
-const MOST_TTL_MS = 2_000_000_000;
+const MAX_TTL_MS = 2_000_000_000;
 /** Without a renewal, the client treats the session as lost after this fraction of its TTL. */
 const VALID_SHARE = 0.9;
 
@@ -80,9 +80,9 @@ export function lostLock(name: string): QuorateError {
  * @throws TypeError or RangeError for a wrong value, such as a number of seconds.
  */
 export function ttlSecondsOf(ttlMs: number = TTL_MS): number {
-  if (typeof ttlMs === "number" && ttlMs < LEAST_TTL_MS) {
-    throw new RangeError(`ttlMs is ${ttlMs}, but must be at least ${LEAST_TTL_MS}, because it counts milliseconds`);
+  if (typeof ttlMs === "number" && ttlMs < MIN_TTL_MS) {
+    throw new RangeError(`ttlMs is ${ttlMs}, but must be at least ${MIN_TTL_MS}, because it counts milliseconds`);
   }
-  checkWholeNumber("ttlMs", ttlMs, LEAST_TTL_MS, MOST_TTL_MS);
+  checkWholeNumber("ttlMs", ttlMs, MIN_TTL_MS, MAX_TTL_MS);
   return Math.ceil(ttlMs / 1000);
 }

@@ -27,7 +27,7 @@ const BATCH = 100;
 /** The validator's transactions in one round. A node takes at most 1,024 from one account at a time. */
 const TRANSACTIONS = IS_QUICK ? BATCH : 1000;
 /** Linux counts CPU time in steps of 10 ms, so a fast node repeats its searches until it has used this many seconds. */
-const LEAST_CPU_SECONDS = 0.5;
+const MIN_CPU_SECONDS = 0.5;
 
 /** Creation code for a contract that logs four topics: 1, the first word of its call data, its caller, and the second word. */
 const EMITTER = "0x6b602035335f3560015f5fa4005f52600c6014f3";
@@ -69,7 +69,7 @@ async function fill(node: EthereumNode): Promise<void> {
 async function search(node: EthereumNode, round: number): Promise<void> {
   let [searches, seconds] = [0, 0];
   const before = cpuSeconds([node.pid]);
-  for (; seconds < LEAST_CPU_SECONDS; seconds = cpuSeconds([node.pid]) - before) {
+  for (; seconds < MIN_CPU_SECONDS; seconds = cpuSeconds([node.pid]) - before) {
     // Each search names another item, so that it does not find its blocks in the cache.
     const topics = [toBeHex(1, 32), toBeHex((round * 3001 + searches++) % ITEMS, 32)];
     const logs = (await node.call("eth_getLogs", { address: to, topics, fromBlock: "0x0" })) as readonly unknown[];

@@ -32,7 +32,7 @@ const BATCH = 50;
 /** The workload of call frames has this many STATICCALLs in each `eth_call`. */
 const FRAMES = 100;
 /** Linux counts CPU time in steps of 10 ms, so a fast node repeats its queries until it has used this many seconds. */
-const LEAST_CPU_SECONDS = 0.2;
+const MIN_CPU_SECONDS = 0.2;
 
 const [deployment] = await signTransfers(1, 0, tokenDeployment());
 const { from } = deployment!;
@@ -123,7 +123,7 @@ try {
       for (const node of nodes) {
         const before = cpuSeconds([node.pid]);
         let [runs, seconds] = [0, 0];
-        while (seconds < LEAST_CPU_SECONDS) {
+        while (seconds < MIN_CPU_SECONDS) {
           await run(node);
           runs++;
           seconds = cpuSeconds([node.pid]) - before;

@@ -9,7 +9,7 @@ const TIMES = 8;
  * Maximum growth of memory during one simulation. Before the simulator bounded its memory, these simulations grew by 20
  * MiB or more.
  */
-const MOST_BYTES = 6 << 20;
+const MAX_BYTES = 6 << 20;
 
 function subject(name: string, settings: { readonly [name: string]: number }): Workload {
   return { type: "subject", subject: name, scenario: "calm", seed: 4, settings };
@@ -27,6 +27,6 @@ for (const workload of WORKLOADS) {
   test(`a run of ${name} that is ${TIMES} times as long needs no more memory`, () => {
     const [short, long] = memoryOf({ workload, events: [EVENTS, TIMES * EVENTS] });
     assert.ok(short !== undefined && long !== undefined);
-    assert.ok(long - short < MOST_BYTES, `${short} bytes grew to ${long}`);
+    assert.ok(long - short < MAX_BYTES, `${short} bytes grew to ${long}`);
   });
 }

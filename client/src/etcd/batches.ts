@@ -33,7 +33,7 @@ interface Pending extends Write {
 }
 
 /** Servers accept 128 operations by default. A write has at most two, and a nested transaction needs room too. */
-const MOST_WRITES = 60;
+const MAX_WRITES = 60;
 
 export class Batches {
   private readonly endpoints: Endpoints;
@@ -63,7 +63,7 @@ export class Batches {
     const nextFor = new Map<string | undefined, number>();
     for (const write of pending) {
       let index = nextFor.get(write.joins) ?? 0;
-      while (batches[index]?.length === MOST_WRITES) index++;
+      while (batches[index]?.length === MAX_WRITES) index++;
       (batches[index] ??= []).push(write);
       if (write.joins !== undefined) nextFor.set(write.joins, index + 1);
     }

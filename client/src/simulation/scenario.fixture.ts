@@ -32,9 +32,9 @@ export function pick<T>(...choices: readonly T[]): T {
   return choices[Math.floor(Math.random() * choices.length)]!;
 }
 
-/** Waits for a random time of up to `mostMs`. */
-export function idle(mostMs: number, signal?: AbortSignal): Promise<void> {
-  return pause(Math.ceil(Math.random() * mostMs), { signal });
+/** Waits for a random time of up to `maxMs`. */
+export function idle(maxMs: number, signal?: AbortSignal): Promise<void> {
+  return pause(Math.ceil(Math.random() * maxMs), { signal });
 }
 
 /**

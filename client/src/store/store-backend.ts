@@ -25,9 +25,9 @@ import { Commits } from "./commits.ts";
 import {
   checkSize,
   hexOf,
-  MOST_KEY_BYTES,
-  MOST_LOCK_VALUE_BYTES,
-  MOST_WRITE_BYTES,
+  MAX_KEY_BYTES,
+  MAX_LOCK_VALUE_BYTES,
+  MAX_WRITE_BYTES,
   type Page,
   rangeOf,
   type Row,
@@ -65,10 +65,10 @@ export class StoreBackend implements Backend {
     let bytes = 0;
     for (const change of changes) {
       if (change.type !== "put") continue;
-      checkSize("the key", Buffer.byteLength(change.key), MOST_KEY_BYTES);
+      checkSize("the key", Buffer.byteLength(change.key), MAX_KEY_BYTES);
       bytes += Buffer.byteLength(change.key) + Buffer.byteLength(change.value);
     }
-    checkSize("the write", bytes, MOST_WRITE_BYTES);
+    checkSize("the write", bytes, MAX_WRITE_BYTES);
     const request = {
       changes: changes.map((each) =>
         each.type === "put" ? { key: hexOf(each.key), value: hexOf(each.value) } : rangeOf(each.keys),
@@ -108,8 +108,8 @@ export class StoreBackend implements Backend {
   }
 
   async enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined> {
-    checkSize("the lock's name", Buffer.byteLength(request.name), MOST_KEY_BYTES);
-    checkSize("the lock's value", Buffer.byteLength(request.value), MOST_LOCK_VALUE_BYTES);
+    checkSize("the lock's name", Buffer.byteLength(request.name), MAX_KEY_BYTES);
+    checkSize("the lock's value", Buffer.byteLength(request.value), MAX_LOCK_VALUE_BYTES);
     try {
       return await this.sync.enqueue(request);
     } catch (error) {

@@ -145,10 +145,10 @@ export interface Store {
 }
 
 /** An entry of a PostgreSQL index has room for about 2,700 bytes. */
-export const MOST_KEY_BYTES = 2048;
+export const MAX_KEY_BYTES = 2048;
 /** This is also etcd's default limit for a request. */
-export const MOST_WRITE_BYTES: number = 1.5 * 2 ** 20;
-export const MOST_LOCK_VALUE_BYTES = 65_536;
+export const MAX_WRITE_BYTES: number = 1.5 * 2 ** 20;
+export const MAX_LOCK_VALUE_BYTES = 65_536;
 
 /** @throws QuorateError `refused` if there are more than `most` bytes. */
 export function checkSize(what: string, bytes: number, most: number): void {

@@ -9,7 +9,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { keepProcessRunning } from "../signals.ts";
 import { MemoryStore } from "./memory.ts";
-import { MOST_LOCK_VALUE_BYTES, type StoreOptions, type SyncRequest } from "./store.ts";
+import { MAX_LOCK_VALUE_BYTES, type StoreOptions, type SyncRequest } from "./store.ts";
 import { Sync } from "./sync.ts";
 import { Watches } from "./watches.ts";
 
@@ -65,7 +65,7 @@ test("many joins, and joins with large values, are spread over several requests"
   const { requests, join } = start(t);
   await Promise.all(join(2500, (n) => String(n % 30)));
   assert.equal(Math.max(...requests.map((request) => joinsOf(request).length)), 1000);
-  await Promise.all(join(50, () => "large", "x".repeat(MOST_LOCK_VALUE_BYTES)));
+  await Promise.all(join(50, () => "large", "x".repeat(MAX_LOCK_VALUE_BYTES)));
   assert.ok(requests.every((request) => JSON.stringify(request).length < 1_500_000));
 });
 

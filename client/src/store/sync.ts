@@ -41,11 +41,11 @@ const RENEWALS = 3;
 const HEARTBEAT_MS = 10_000 / RENEWALS;
 const SWEEP_MS = 60_000;
 /** One request serves at most this many queues, so that it stays short. */
-const MOST_QUEUES = 200;
+const MAX_QUEUES = 200;
 /** One request adds or removes at most this many entries, in all its queues together. */
-const MOST_CHANGES = 1000;
+const MAX_CHANGES = 1000;
 /** One request renews at most this many leases. A renewal costs the store less than a change. */
-const MOST_RENEWED = 5000;
+const MAX_RENEWED = 5000;
 /** The bounds of a request's timeout, which is otherwise a third of the shortest TTL or of the client's timeout. */
 const ATTEMPT_MS = { least: 1000, most: 20_000 };
 /** The share of a renewal's time that it may spend behind a slow read or write. */
@@ -253,7 +253,7 @@ export class Sync {
       this.unrenewed = [...this.leases.keys()];
     }
     if (sweeps) due.sweep = now + SWEEP_MS;
-    const renew = this.unrenewed.splice(0, MOST_RENEWED).filter((id) => this.leases.get(id)?.validity.isCertain);
+    const renew = this.unrenewed.splice(0, MAX_RENEWED).filter((id) => this.leases.get(id)?.validity.isCertain);
     return { queues: this.queueRequests(now), renew, sweeps, isWatching: this.watches.isWaiting };
   }
 
@@ -261,10 +261,10 @@ export class Sync {
     const queues = [...this.queues.values()];
     // Each unanswered join has to be cancelled. No queue sends a new join until that is done, so however long an outage lasts, there
     // are never more cancels than one request has joins.
-    const budget = { changes: MOST_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
+    const budget = { changes: MAX_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
     const requests: QueueRequest[] = [];
     for (const queue of queues) {
-      if (requests.length === MOST_QUEUES || budget.changes <= 0) break;
+      if (requests.length === MAX_QUEUES || budget.changes <= 0) break;
       if (queue.dueAt <= now) requests.push(queue.request(budget));
     }
     return requests;

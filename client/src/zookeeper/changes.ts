@@ -35,7 +35,7 @@ import type { Caller } from "./session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 
 /** The largest request that ZooKeeper servers accept by default. */
-const MOST_BYTES = 1_048_575;
+const MAX_BYTES = 1_048_575;
 const READ = { mayRepeat: true };
 /** Error codes which mean that another client changed a node between our reads and the `multi`. */
 const RACES: ReadonlySet<number> = new Set([Code.noNode, Code.nodeExists, Code.badVersion, Code.notEmpty]);
@@ -94,8 +94,8 @@ class Attempt {
     }
     for (const change of changes) await this.add(change, changes);
     const request = multi(...this.operations);
-    if (request.record.length > MOST_BYTES) {
-      throw new QuorateError("refused", `ZooKeeper accepts at most ${MOST_BYTES} bytes in one change`);
+    if (request.record.length > MAX_BYTES) {
+      throw new QuorateError("refused", `ZooKeeper accepts at most ${MAX_BYTES} bytes in one change`);
     }
     const reply = await this.session.call(request, { mayRepeat: false });
     expectOk(reply);

@@ -21,9 +21,9 @@ export const jsonCommands: CommandCodec<unknown> = {
   encode(command) {
     if (command === undefined) throw new TypeError("command is undefined, which JSON does not preserve");
     const json = JSON.stringify(jsonCopy(command, ["command"]));
-    const mostBytes = BYTES_PER_UNIT * json.length;
-    if (mostBytes > POOL_BYTES / 4) return encoder.encode(json);
-    if (used + mostBytes > pool.byteLength) [pool, used] = [new ArrayBuffer(POOL_BYTES), 0];
+    const maxBytes = BYTES_PER_UNIT * json.length;
+    if (maxBytes > POOL_BYTES / 4) return encoder.encode(json);
+    if (used + maxBytes > pool.byteLength) [pool, used] = [new ArrayBuffer(POOL_BYTES), 0];
     const { written } = encoder.encodeInto(json, new Uint8Array(pool, used));
     used += written;
     return new Uint8Array(pool, used - written, written);

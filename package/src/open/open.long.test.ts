@@ -165,7 +165,7 @@ const CHUNK = Buffer.alloc(1 << 20, 7);
  */
 class Huge extends Journal {
   restoredBytes = 0;
-  mostMemory = 0;
+  maxMemory = 0;
   private chunks = 0;
 
   override *snapshot(): Chunks & Generator<Uint8Array> {
@@ -177,7 +177,7 @@ class Huge extends Journal {
   }
 
   private measured(chunk: Uint8Array): Uint8Array {
-    if (++this.chunks % 50 === 0) this.mostMemory = Math.max(this.mostMemory, usedBytes());
+    if (++this.chunks % 50 === 0) this.maxMemory = Math.max(this.maxMemory, usedBytes());
     return chunk;
   }
 }
@@ -194,6 +194,6 @@ test("a snapshot passes through the log and to a new member without being in mem
   await members.open("b", { machine: second, members: addresses });
   await a.addMember("b", addresses.b);
   await until("b has the state", () => second.restoredBytes === 200 << 20, 120_000);
-  const most = Math.max(first.mostMemory, second.mostMemory) - before;
+  const most = Math.max(first.maxMemory, second.maxMemory) - before;
   assert.ok(most < 100 << 20, `${most >> 20} MiB were in use`);
 });

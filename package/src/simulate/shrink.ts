@@ -10,12 +10,12 @@ import { withoutStarts } from "./modules.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
-const MOST_RUNS = 300;
+const MAX_RUNS = 300;
 /**
  * With a real database, shrinking also stops after this many steps, because a run that hangs until its time limit takes
  * seconds.
  */
-const MOST_DATABASE_STEPS = 60_000;
+const MAX_DATABASE_STEPS = 60_000;
 /** A fault that is shorter than this is not shortened further. */
 const BRIEF_MS = 100;
 
@@ -30,7 +30,7 @@ export async function shrink(
   const signature = signatureOf(failed);
   let best: readonly RecordedFault[] = failed.injected;
   let runs = 0;
-  let stepsLeft = scenario.database === undefined ? Infinity : MOST_DATABASE_STEPS;
+  let stepsLeft = scenario.database === undefined ? Infinity : MAX_DATABASE_STEPS;
   const attempt = async (faults: readonly RecordedFault[]): Promise<boolean> => {
     // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
     // also try injecting each fault 1 ms after the host's step that preceded it in the failing run.
@@ -41,7 +41,7 @@ export async function shrink(
       [prompt, "anchor"],
     ] as const;
     for (const [listed, timing] of variants) {
-      if (runs++ >= MOST_RUNS || stepsLeft <= 0) return false;
+      if (runs++ >= MAX_RUNS || stepsLeft <= 0) return false;
       const outcome = await runOnce(scenario, failed.seed, "nothing", listed, timing);
       stepsLeft -= outcome.steps;
       if (signatureOf(outcome) !== signature) continue;
@@ -57,7 +57,7 @@ export async function shrink(
     // removes none.
     if (size > 1 || best.length === before) size >>= 1;
   }
-  const isComplete = runs <= MOST_RUNS && stepsLeft > 0;
+  const isComplete = runs <= MAX_RUNS && stepsLeft > 0;
   // Shorter faults leave fewer retries in the timeline, and show roughly how long a fault has to last.
   for (let i = 0; i < best.length;) {
     const { fault, ...rest } = best[i]!;

@@ -52,7 +52,7 @@ const { setImmediate: realSetImmediate } = timers;
  */
 const IMMEDIATES_PER_TURN = 32;
 /** A run that takes this many steps within one virtual millisecond is in an endless loop. */
-const MOST_STEPS_PER_MS = 100_000;
+const MAX_STEPS_PER_MS = 100_000;
 
 export class World {
   readonly seed: number;
@@ -312,7 +312,7 @@ export class World {
       const time = Math.min(simulation.nextTime, agenda.nextTime);
       if (time > limitMs) throw stuck(time === Infinity);
       if (time > simulation.now) this.stepsThisMs = 0;
-      if (++this.stepsThisMs > MOST_STEPS_PER_MS) {
+      if (++this.stepsThisMs > MAX_STEPS_PER_MS) {
         throw new Error(
           "Virtual time cannot advance, because a loop keeps calling setImmediate. Let it wait with setTimeout instead.",
         );

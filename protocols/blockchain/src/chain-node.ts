@@ -592,8 +592,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private sendBlocks(ctx: Ctx, to: NodeId, blocks: readonly Block[]): void {
     const { batchBytes, batchBlocks } = this.config;
     const batch = firstBatch(blocks, batchBytes);
-    const leastBytes = batchBytes / batchBlocks / BATCHES_PER_SECOND;
-    for (const block of batch) this.charge(ctx, to, Math.max(leastBytes, sizeOf(block)));
+    const minBytes = batchBytes / batchBlocks / BATCHES_PER_SECOND;
+    for (const block of batch) this.charge(ctx, to, Math.max(minBytes, sizeOf(block)));
     ctx.send(to, { type: "blocks", blocks: batch, height: this.head.height });
   }
 

@@ -61,8 +61,8 @@ export function installCommand(names: readonly OptionalPackage[]): string {
 
 function fits(version: string, least: string): boolean {
   const [major, minor = 0] = version.split(".").map(Number);
-  const [leastMajor, leastMinor = 0] = least.split(".").map(Number);
-  return major === leastMajor && minor >= leastMinor;
+  const [minMajor, minMinor = 0] = least.split(".").map(Number);
+  return major === minMajor && minor >= minMinor;
 }
 
 /** Reads a package's version from its manifest, which `require` cannot load if the package does not export it. */

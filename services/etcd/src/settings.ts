@@ -49,7 +49,7 @@ export interface MemberSettings extends EtcdSettings {
 }
 
 /** Upper limit for `maxRequestBytes`, because a log entry must fit into one message between nodes. */
-export const MOST_REQUEST_BYTES: number = 48 << 20;
+export const MAX_REQUEST_BYTES: number = 48 << 20;
 
 export const settings: SettingTable<EtcdSettings> = {
   quotaBytes: {
@@ -127,7 +127,7 @@ export const settings: SettingTable<EtcdSettings> = {
   maxRequestBytes: {
     argument: "<bytes>",
     description: "maximum size of an etcd request",
-    ...wholeNumber("a whole number of bytes", 1, MOST_REQUEST_BYTES),
+    ...wholeNumber("a whole number of bytes", 1, MAX_REQUEST_BYTES),
     fallback: 3 << 19,
     isCompared: true,
   },

@@ -19,7 +19,7 @@ import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
-import { LEAST_HISTORY } from "./storage/state-history.ts";
+import { MIN_HISTORY } from "./storage/state-history.ts";
 import { chainDirectory, type GenesisSettings } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
@@ -196,8 +196,8 @@ function trustedOf({ trustedBlock }: EthereumSettings): TrustedBlock | undefined
  * @throws ServerError if that is fewer than a restart may need.
  */
 function historyOf({ stateHistory: blocks }: EthereumSettings): number {
-  if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
-  const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
+  if (blocks === 0 || blocks >= MIN_HISTORY) return blocks;
+  const reason = `--state-history is ${blocks}, but must be 0 or at least ${MIN_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
 }
 

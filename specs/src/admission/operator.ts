@@ -45,7 +45,7 @@ export type ActionName = (typeof ACTIONS)[number];
 /** How far the operator may go when it wipes founders. */
 type Recklessness = "careful" | "foundsAgain" | "losesMajority";
 
-const MOST_MEMBERS = 5;
+const MAX_MEMBERS = 5;
 /** The interval at which the operator repeats a change of members in the groups that do not have it yet. */
 const CHORES_MS = 200;
 const LAST_GROUP = 2;
@@ -392,7 +392,7 @@ export class Operator {
     const settings = [...members.values()][0]!.settings!;
     const foundsAlone = settings.founding === "all" && settings.founders.length === 1;
     if (first === "" || !isSettled || site === undefined || foundsAlone) return;
-    if (members.size >= MOST_MEMBERS || this.hasCopyAtAddress) return;
+    if (members.size >= MAX_MEMBERS || this.hasCopyAtAddress) return;
     const name = `n${++this.names}`;
     members.set(name, site);
     const contacts = Array.from(members, ([each, { address }]) => ({ name: each, address }));

@@ -83,7 +83,7 @@ const FOUNDING_ACTION_MS = 30;
 /** The longest that the effect of an action lasts. */
 const EFFECT_MS = 3000;
 /** A persistent state may mention this many disks of one member in a list: one for each of two groups, and one that waits. */
-const MOST_DISKS = 3;
+const MAX_DISKS = 3;
 
 export interface WorkloadOptions extends OperatorOptions {
   /** The actions to choose from. Those that are listed several times are chosen more often. */
@@ -209,7 +209,7 @@ export class AdmissionWorkload implements Workload<MachineVocabulary, Machine> {
       lastSeen.map(({ diskId }) => diskId),
       ...memberships.map(({ configuration }) => configuration.removed),
     ]) {
-      const name = ids.map(nameOf).find((each, _, names) => names.filter((one) => one === each).length > MOST_DISKS);
+      const name = ids.map(nameOf).find((each, _, names) => names.filter((one) => one === each).length > MAX_DISKS);
       if (name !== undefined) this.fail("admission-I8", `${node} remembers more and more disks of ${name}`);
     }
   }

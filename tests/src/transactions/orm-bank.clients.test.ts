@@ -18,7 +18,7 @@ const BURST = 20;
  * The test keeps killing processes until a kill has left a transaction in doubt for recovery to resolve. It gives up
  * after this many kills.
  */
-const MOST_KILLS = 100;
+const MAX_KILLS = 100;
 const REPORT_MS = 60_000;
 
 test("a bank with two ORMs keeps its sum while its instances and databases are killed, with PostgreSQL last", (t) =>
@@ -62,7 +62,7 @@ async function killAndAudit(t: TestContext, bank: OrmBank): Promise<void> {
   while (
     performance.now() < startMs + SECONDS * 1000 ||
     kills < faults.length ||
-    (kills < MOST_KILLS && !hasRecovered())
+    (kills < MAX_KILLS && !hasRecovered())
   ) {
     const wanted = commitsOf(copies) + BURST;
     for (const copy of copies) copy.write("work\n");

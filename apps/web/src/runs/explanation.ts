@@ -4,7 +4,7 @@ import { causesOf, type Finding, play, type Run, RunError, type Subject, type Tr
 
 import { LONGEST_MS } from "../play/session.ts";
 
-const MOST_STEPS = 2_000_000;
+const MAX_STEPS = 2_000_000;
 
 /** Limits on the length of a run that is explained. A longer run would take too much memory. */
 interface Limits {
@@ -52,7 +52,7 @@ interface CorrectRun {
  */
 export function explain(subject: Subject, run: Run, limits: Limits = {}): Explanation {
   const { finding, steps, atMs: endMs } = play(subject, run);
-  if (endMs > LONGEST_MS || steps > (limits.steps ?? MOST_STEPS)) {
+  if (endMs > LONGEST_MS || steps > (limits.steps ?? MAX_STEPS)) {
     throw new RunError(`it has ${steps} steps in ${endMs} ms; quorate replay --shrink makes it shorter`);
   }
   const { events } = traced(subject, run, limits.traced);

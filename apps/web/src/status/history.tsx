@@ -12,7 +12,7 @@ import { type Monitor, SAMPLE_MS } from "./monitor.ts";
 import type { Measure, MemberHistory } from "./reports.ts";
 
 /** The charts cover the time since the first sample, but never less than this. */
-const LEAST_SECONDS = 120;
+const MIN_SECONDS = 120;
 const STEP_SECONDS = SAMPLE_MS / 1000;
 
 export function History({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
@@ -21,7 +21,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
   const firstMs = Math.min(...histories.map(({ samples }) => samples[0]?.atMs ?? nowMs));
   // Round the span up to whole slider steps. A range input counts its steps from its minimum, so "now" would otherwise
   // be out of reach.
-  const seconds = Math.max(LEAST_SECONDS, STEP_SECONDS * Math.ceil((nowMs - firstMs) / SAMPLE_MS));
+  const seconds = Math.max(MIN_SECONDS, STEP_SECONDS * Math.ceil((nowMs - firstMs) / SAMPLE_MS));
   const agoMs = Math.min(nowMs - (chosenMs ?? nowMs), 1000 * seconds);
   return (
     <>

@@ -11,7 +11,7 @@ const SPAN_MS = 900_000;
 const STALE_MS = 3000;
 /** The number of recent status responses over which a rate is averaged. */
 const RATE_RESPONSES = 6;
-const MOST_EVENTS = 50;
+const MAX_EVENTS = 50;
 
 export class Monitor {
   cluster: ClusterStatus | undefined;
@@ -59,7 +59,7 @@ export class Monitor {
     const reported = this.histories.flatMap(({ name, events }) =>
       events.map(({ atMs, group, text }) => ({ atMs, text: `${name} ${text}${group && ` (${group})`}` })),
     );
-    return [...reported, ...this.observed].toSorted((a, b) => b.atMs - a.atMs).slice(0, MOST_EVENTS);
+    return [...reported, ...this.observed].toSorted((a, b) => b.atMs - a.atMs).slice(0, MAX_EVENTS);
   }
 
   /**
@@ -107,7 +107,7 @@ export class Monitor {
 
   private observe(text: string): void {
     this.announcement = text;
-    this.observed = [...this.observed, { atMs: this.nowMs, text }].slice(-MOST_EVENTS);
+    this.observed = [...this.observed, { atMs: this.nowMs, text }].slice(-MAX_EVENTS);
   }
 
   /**

@@ -11,7 +11,7 @@ import { type Beat, cardText, type Moment } from "./story.ts";
 /** The range of widths for which the scenes lay out their figures. */
 export const WIDTHS = { narrowest: 360, widest: 840 } as const;
 /** A picture with few figures is enlarged by at most this factor. */
-const MOST_ZOOM = 1.8;
+const MAX_ZOOM = 1.8;
 const MARGIN = 2;
 
 interface StoryPictureProps {
@@ -83,7 +83,7 @@ function cameraOf(figures: readonly Figure[], { width, height }: Size): string {
   const bottom = Math.max(...figures.map((each) => each.y + each.height / 2)) + MARGIN;
   // A phone has no width to spare, but on a larger screen the figures keep their distance from the edges.
   const padding = Math.max(0, Math.min(24, (width - 400) / 10));
-  const zoom = Math.min(MOST_ZOOM, (width - 2 * padding) / (2 * reach), (height - padding / 2) / (bottom - top));
+  const zoom = Math.min(MAX_ZOOM, (width - 2 * padding) / (2 * reach), (height - padding / 2) / (bottom - top));
   return `translate(${width / 2}px, ${(height - zoom * (top + bottom)) / 2}px) scale(${zoom})`;
 }
 

@@ -19,7 +19,7 @@ import type { Backend } from "./backend.ts";
 import { fieldOf } from "./wire.ts";
 
 /** Only the current run needs its ticks, but emptying their table is too slow to do before each short run. */
-const MOST_TICKS = 10_000;
+const MAX_TICKS = 10_000;
 
 /** Our objects are in `pg_catalog`, so that migration tools and `snapshot.ts` do not take them for the application's. */
 const STORAGE = `
@@ -106,7 +106,7 @@ export class DatabaseClock {
    */
   async start(backend: Backend): Promise<void> {
     [this.backend, this.lastMs] = [backend, undefined];
-    if (this.ticks >= MOST_TICKS) {
+    if (this.ticks >= MAX_TICKS) {
       this.ticks = 0;
       await this.ask("TRUNCATE pg_catalog.quorate_ticks");
     }

@@ -17,7 +17,7 @@ import { CHANGED, Snapshot } from "./snapshot.ts";
 import { settingFlag } from "./wire.ts";
 
 /** How many unused backends we keep. PostgreSQL allows 100 connections by default, and other tests need some too. */
-const MOST_IDLE = 24;
+const MAX_IDLE = 24;
 const OBJECT_IN_USE = "55006";
 
 /** What a run can leave behind without firing a trigger: prepared transactions, and large objects, whose `gid` is NULL. */
@@ -108,7 +108,7 @@ export class Database {
     else if (backend.isReady) {
       await backend.ask(...(backend.status === "I" ? [] : ["ROLLBACK"]), "DISCARD ALL");
       backend.output.length = 0;
-      if (this.idle.push(backend) > MOST_IDLE) await this.idle.shift()!.close();
+      if (this.idle.push(backend) > MAX_IDLE) await this.idle.shift()!.close();
       return;
     }
     await backend.close();

@@ -11,7 +11,7 @@ import type pg from "pg";
 /** The SQLSTATE of our triggers' notices. Their text is the OID of a table, or `schema`. */
 export const CHANGED = "QU097";
 /** If the changed tables are larger than this, copying the whole database is faster. */
-const MOST_BYTES = 2 << 20;
+const MAX_BYTES = 2 << 20;
 
 interface Table {
   readonly oid: string;
@@ -68,7 +68,7 @@ export class Snapshot {
     for (const { oid, name, columns, bytes, isPartitioned } of tables) {
       // Autovacuum would move rows and change query plans, at moments that the seed does not decide.
       if (!isPartitioned) await client.query(`ALTER TABLE ${name} SET (autovacuum_enabled = off)`);
-      if (bytes > 0 && bytes <= MOST_BYTES)
+      if (bytes > 0 && bytes <= MAX_BYTES)
         await client.query(`CREATE TABLE quorate_simulation.t${oid} AS SELECT ${columns} FROM ONLY ${name}`);
       await client.query(`
         CREATE TRIGGER quorate_simulation BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ${name}
@@ -87,7 +87,7 @@ export class Snapshot {
   }
 
   /** Returns the SQL that undoes the announced changes, or `undefined` if the database has to be copied instead. */
-  restoreSql(changed: Iterable<string>, mostBytes: number = MOST_BYTES): string | undefined {
+  restoreSql(changed: Iterable<string>, maxBytes: number = MAX_BYTES): string | undefined {
     const oids = new Set(changed);
     const tables: Table[] = [];
     for (const oid of oids) {
@@ -96,7 +96,7 @@ export class Snapshot {
       tables.push(table);
       for (const dependent of table.dependents) oids.add(dependent);
     }
-    if (tables.reduce((sum, { bytes }) => sum + bytes, 0) > mostBytes) return undefined;
+    if (tables.reduce((sum, { bytes }) => sum + bytes, 0) > maxBytes) return undefined;
     const refill = ({ oid, name, columns }: Table): string =>
       `INSERT INTO ${name} (${columns}) OVERRIDING SYSTEM VALUE TABLE quorate_simulation.t${oid}`;
     return [

@@ -84,8 +84,8 @@ class Trio {
   readonly checkpoints: string[] = [];
   roles = 0;
   /** The peak backlog that any member has had, in committed bytes and in commands. */
-  mostBytes = 0;
-  mostCommands = 0;
+  maxBytes = 0;
+  maxCommands = 0;
   snapshotTicks = 3;
 
   constructor(engine: EngineName, seed: number) {
@@ -122,8 +122,8 @@ class Trio {
       this.simulation.runFor(TICK_MS);
       for (const node of NODES) {
         const { machine, execution } = this.member(node);
-        this.mostBytes = Math.max(this.mostBytes, execution.queuedBytes);
-        this.mostCommands = Math.max(this.mostCommands, machine.waiting);
+        this.maxBytes = Math.max(this.maxBytes, execution.queuedBytes);
+        this.maxCommands = Math.max(this.maxCommands, machine.waiting);
         machine.tick(slow.includes(node) ? Number(tick % 4 === 0) : Infinity, this.snapshotTicks);
       }
     }
@@ -153,8 +153,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
         if (which !== "follower") assert.ok(trio.checkpoints.includes(leader), "the log is shortened");
         trio.run(150, []);
         assert.equal(trio.roles, 0, `seed ${seed}`);
-        assert.ok(trio.mostCommands <= 20, `seed ${seed}: ${trio.mostCommands} commands have waited`);
-        assert.ok(trio.mostBytes <= 10 * CONFIG.queuedBytes, `seed ${seed}: ${trio.mostBytes} bytes have waited`);
+        assert.ok(trio.maxCommands <= 20, `seed ${seed}: ${trio.maxCommands} commands have waited`);
+        assert.ok(trio.maxBytes <= 10 * CONFIG.queuedBytes, `seed ${seed}: ${trio.maxBytes} bytes have waited`);
         trio.assertAgreement();
       }
     });

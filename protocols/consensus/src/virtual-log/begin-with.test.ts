@@ -48,7 +48,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
         started(_node, log) {
           if (log.knownIndex + log.survivingEntries().length === 0) return;
           const kept = log.survivingEntries().length;
-          log.beginWith({ voters: ["heir"] }, undefined, true);
+          log.beginWith({ voters: ["source"] }, undefined, true);
           resumed = [kept + 1, log.configurationIndex];
         },
       },

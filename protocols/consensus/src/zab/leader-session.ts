@@ -139,9 +139,9 @@ export class LeaderSession extends Progress {
     return messages;
   }
 
-  private propose(log: Log, commitIndex: Index, mostBytes: number): Streamed {
+  private propose(log: Log, commitIndex: Index, maxBytes: number): Streamed {
     const { next, isObserver } = this;
-    const found = log.slice(next, mostBytes);
+    const found = log.slice(next, maxBytes);
     const entries = isObserver ? found.slice(0, commitIndex - next + 1) : found;
     const last = next + entries.length - 1;
     this.sentCommit = Math.min(commitIndex, last);

@@ -196,8 +196,8 @@ export class MemberList {
     }
     if (ltime <= entry.statusLTime) return NOTHING;
     if (type === "join") {
-      const stays: Partial<Entry> = entry.status === "leaving" ? { status: "alive", prune: false } : {};
-      this.entries.set(node, { ...entry, ...stays, statusLTime: ltime });
+      const revived: Partial<Entry> = entry.status === "leaving" ? { status: "alive", prune: false } : {};
+      this.entries.set(node, { ...entry, ...revived, statusLTime: ltime });
       return { ...NOTHING, isNew: true };
     }
     if (node === this.config.name && isStaying) return { ...NOTHING, refute: true };

@@ -27,7 +27,7 @@ import { BlockedChanges } from "./blocked-changes.ts";
 import { CachedFiles } from "./cached-files.ts";
 import type { Answer, Call, Change, KeepAlive, Notice, Read } from "./calls.ts";
 import { Lease } from "./lease.ts";
-import { leastLeftMs, type SessionSettings } from "./settings.ts";
+import { minLeftMs, type SessionSettings } from "./settings.ts";
 import type { Step } from "./step.ts";
 import { view } from "./views.ts";
 
@@ -277,7 +277,7 @@ export class Master {
     this.keepAlives.set(call, session);
     // If an earlier answer was lost or slow, answer at once: the client's lease might expire while this KeepAlive is
     // held.
-    const isLate = leftMs < leastLeftMs(this.settings);
+    const isLate = leftMs < minLeftMs(this.settings);
     if (isFirst || isLate || lease.pending.length > 0) this.confirmLease(step, session);
   }
 

@@ -34,7 +34,7 @@ export function longestHoldMs({ holdMs, clockDriftPermille }: SessionSettings): 
  * is halfway between the longest such delay and a full lease. So a delayed answer arrives well before the lease
  * expires, and a freshly renewed lease is well above the threshold.
  */
-export function leastLeftMs(settings: SessionSettings): number {
+export function minLeftMs(settings: SessionSettings): number {
   const { leaseMs, clockDriftPermille } = settings;
   const renewedMs = (leaseMs * 1000) / (1000 + clockDriftPermille);
   return (longestHoldMs(settings) + renewedMs) / 2;

@@ -352,10 +352,10 @@ class ClientStream extends EventEmitter implements TransportStream {
   }
 
   /** Removes and returns the next piece of the request, if there is one and the stream's window has room for it. */
-  take(mostBytes: number): Buffer | undefined {
+  take(maxBytes: number): Buffer | undefined {
     const [chunk] = this.unsent;
     if (chunk === undefined || this.window <= 0) return undefined;
-    const length = Math.min(chunk.length, mostBytes, this.window);
+    const length = Math.min(chunk.length, maxBytes, this.window);
     this.window -= length;
     if (length === chunk.length) return this.unsent.shift();
     this.unsent[0] = chunk.subarray(length);

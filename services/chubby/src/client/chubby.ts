@@ -123,7 +123,7 @@ const OPEN_OPTIONS: OptionNames<OpenFileOptions> = {
   ...CALL_OPTIONS,
 };
 const LOCK_OPTIONS: OptionNames<AcquireOptions & OpenFileOptions> = { ...ACQUIRE_OPTIONS, ...OPEN_OPTIONS };
-const MOST_DELAY_MS = 60_000;
+const MAX_DELAY_MS = 60_000;
 
 /**
  * A session with a cell, for its locks and its cached files.
@@ -614,7 +614,7 @@ function checkOpen(path: string, options: OpenFileOptions, known: Readonly<Recor
   checkText("path", path);
   checkCall(options, known);
   checkChoice("create", options.create, ["never", "may", "must"]);
-  checkWholeNumber("lockDelayMs", options.lockDelayMs, 0, MOST_DELAY_MS);
+  checkWholeNumber("lockDelayMs", options.lockDelayMs, 0, MAX_DELAY_MS);
   checkChoices("rights", options.rights, RIGHTS);
   checkChoices("interests", options.interests, INTERESTS);
   checkFlag("isDirectory", options.isDirectory);

@@ -39,7 +39,7 @@ const CLOSE_MS = 3000;
 const BEGIN_MS = 50;
 
 /** Longest interval between two checks of the session's state. */
-const MOST_WAIT_MS = 1000;
+const MAX_WAIT_MS = 1000;
 
 export class LiveSession {
   readonly session: Session;
@@ -170,7 +170,7 @@ export class LiveSession {
     if (state === "expired") this.session.expire();
     else {
       // Keep each timer short, because timers stand still while the machine is suspended.
-      const waitMs = Math.min(MOST_WAIT_MS, Math.ceil(this.session.remainingMs(now)) + 1);
+      const waitMs = Math.min(MAX_WAIT_MS, Math.ceil(this.session.remainingMs(now)) + 1);
       this.timer = setTimeout(() => this.observe(), waitMs);
       this.timer.unref();
     }

@@ -16,9 +16,9 @@ import {
 } from "@quorate/locks";
 import * as v from "valibot";
 
-const MOST_DELAY_MS = 60_000;
+const MAX_DELAY_MS = 60_000;
 const MAX_BATCH = 1000;
-const MOST_SESSION_CHARS = 64;
+const MAX_SESSION_CHARS = 64;
 /** Stop validating at the first issue, because a hostile body could have hundreds of thousands. */
 const FIRST_ISSUE = { abortEarly: true };
 
@@ -26,7 +26,7 @@ const FIRST_ISSUE = { abortEarly: true };
 // would be slower.
 const whole = v.custom<number>(isWhole, "must be a whole number");
 const session = v.custom<string>(
-  (value) => typeof value === "string" && value.length <= MOST_SESSION_CHARS,
+  (value) => typeof value === "string" && value.length <= MAX_SESSION_CHARS,
   "must be the name of a session",
 );
 const path = v.pipe(
@@ -68,7 +68,7 @@ const schemas: { readonly [name in CallName]: v.GenericSchema<unknown, object> }
     path,
     rights: v.optional(setOf(RIGHTS), ["read", "write"]),
     interests: v.optional(setOf(INTERESTS), []),
-    lockDelayMs: v.optional(v.pipe(whole, v.maxValue(MOST_DELAY_MS)), 0),
+    lockDelayMs: v.optional(v.pipe(whole, v.maxValue(MAX_DELAY_MS)), 0),
     create: v.optional(v.picklist(CREATIONS), "never"),
     isDirectory: v.optional(v.boolean(), false),
     isEphemeral: v.optional(v.boolean(), false),
@@ -108,7 +108,7 @@ function readKeepAlive(body: unknown): KeepAlive | undefined {
   if (typeof body !== "object" || body === null) return undefined;
   const fields = body as { readonly [field: string]: unknown };
   const { session, epoch, seen, leftMs = Number.MAX_SAFE_INTEGER, ...others } = fields;
-  if (typeof session !== "string" || session.length > MOST_SESSION_CHARS) return undefined;
+  if (typeof session !== "string" || session.length > MAX_SESSION_CHARS) return undefined;
   if (!isWhole(epoch) || !isWhole(seen) || !isWhole(leftMs)) return undefined;
   if (Object.keys(others).length > 0) return undefined;
   return { type: "keepAlive", session, epoch, seen, leftMs };

@@ -67,7 +67,7 @@ export class Inquiries {
     // node's list is used alone.
     const ofLeader = await this.askAll("failures", "");
     const all = new Map([...gateway.feed.undelivered(), ...ofLeader].map((each) => [each.document, each]));
-    return { type: "done", value: mostFailed([...all.values()]) };
+    return { type: "done", value: maxFailed([...all.values()]) };
   }
 
   /** Handles another node's inquiry or answer, or the news that a node is unreachable. */
@@ -117,7 +117,7 @@ export class Inquiries {
 
   private known({ topic, document }: Inquiry): readonly AnswersByTopic[keyof AnswersByTopic][] {
     const { rooms, feed } = this.options.gateway;
-    if (topic === "failures") return feed.isLeading ? mostFailed(feed.undelivered()) : [];
+    if (topic === "failures") return feed.isLeading ? maxFailed(feed.undelivered()) : [];
     return byUser(
       rooms.permissionsIn(document).map(({ user = "", canWrite }) => {
         return { user, access: canWrite ? "write" : "read", connections: 1 };
@@ -140,6 +140,6 @@ function byUser(entries: readonly DocumentUser[]): readonly DocumentUser[] {
   return [...users.values()];
 }
 
-function mostFailed<T extends { readonly failures: number }>(all: readonly T[]): readonly T[] {
+function maxFailed<T extends { readonly failures: number }>(all: readonly T[]): readonly T[] {
   return all.toSorted((a, b) => b.failures - a.failures).slice(0, MAX_LISTED);
 }

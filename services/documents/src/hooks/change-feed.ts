@@ -273,11 +273,11 @@ export class ChangeFeed {
     this.startFrom(this.urgent, changeCalls);
   }
 
-  /** Starts calls from a queue until all slots are taken, or `mostCalls` of them by this queue. */
-  private startFrom(queue: Queue, mostCalls: number): void {
+  /** Starts calls from a queue until all slots are taken, or `maxCalls` of them by this queue. */
+  private startFrom(queue: Queue, maxCalls: number): void {
     for (const delivery of queue.waiting) {
       const running = this.urgent.running + this.dueAgain.running + this.due.running;
-      if (this.isLeading && (running >= this.options.changeCalls || queue.running >= mostCalls)) return;
+      if (this.isLeading && (running >= this.options.changeCalls || queue.running >= maxCalls)) return;
       queue.waiting.delete(delivery);
       const isPending = this.options.documents.changes.pending.has(delivery.name);
       if (this.isLeading && isPending) this.deliver(delivery, queue);

@@ -116,8 +116,8 @@ export class ClusterLog implements DocumentLog {
     if (changingBytes >= REREAD_BYTES) return;
     const { documents, group } = this.options;
     const { appendedBytes } = documents.values;
-    const leastBytes = Math.max(REREAD_BYTES, documents.memoryBytes);
-    if (appendedBytes - this.checkpointedBytes < leastBytes) return;
+    const minBytes = Math.max(REREAD_BYTES, documents.memoryBytes);
+    if (appendedBytes - this.checkpointedBytes < minBytes) return;
     this.checkpointedBytes = appendedBytes;
     // Ignore a failure, which only means that the log stays long.
     group.checkpoint().catch(() => {});

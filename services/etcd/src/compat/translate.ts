@@ -4,7 +4,7 @@ import path from "node:path";
 
 import { formatUrl, listenersAt, type ServerUrl } from "@quorate/net";
 
-import { type MemberFlags, MOST_REQUEST_BYTES } from "../settings.ts";
+import { type MemberFlags, MAX_REQUEST_BYTES } from "../settings.ts";
 import { type LogRotation, logRotationOf } from "./log-rotation.ts";
 import { memberDirectory } from "./member-directory.ts";
 import type { EtcdOptions } from "./options.ts";
@@ -57,8 +57,8 @@ const DESCRIPTORS: Readonly<Record<string, number>> = {
 };
 
 /** Quorate's maximum values for two settings that have no limit in etcd. */
-const MOST_QUOTA_BYTES = 2 ** 40;
-const MOST_STREAMS = 2 ** 31 - 1;
+const MAX_QUOTA_BYTES = 2 ** 40;
+const MAX_STREAMS = 2 ** 31 - 1;
 
 /**
  * Translates etcd's settings into those of a node.
@@ -165,17 +165,17 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
 
 /** Translates etcd's limits. In etcd, 0 selects a limit's default, and a negative quota means no quota. */
 function limitsOf(options: EtcdOptions): Flags {
-  if ((options.number("max-request-bytes") ?? 0) > MOST_REQUEST_BYTES) {
+  if ((options.number("max-request-bytes") ?? 0) > MAX_REQUEST_BYTES) {
     throw usage(
-      `--max-request-bytes must be at most ${MOST_REQUEST_BYTES}: a request must fit into one message between members`,
+      `--max-request-bytes must be at most ${MAX_REQUEST_BYTES}: a request must fit into one message between members`,
     );
   }
   const quota = options.number("quota-backend-bytes") ?? 0;
-  const quotaBytes = String(quota < 0 ? MOST_QUOTA_BYTES : quota);
+  const quotaBytes = String(quota < 0 ? MAX_QUOTA_BYTES : quota);
   const streams = options.number("max-concurrent-streams") ?? 0;
   return {
     ...(quota !== 0 && { quotaBytes, quotaMemoryBytes: quotaBytes }),
-    ...(streams !== 0 && { maxConcurrentStreams: String(Math.min(streams, MOST_STREAMS)) }),
+    ...(streams !== 0 && { maxConcurrentStreams: String(Math.min(streams, MAX_STREAMS)) }),
   };
 }
 

@@ -8,13 +8,13 @@ const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded"
 const QUOTA = 1 << 20;
 const VALUE = Buffer.alloc(100_000);
 /** Number of puts that fit into the quota, plus the one that exceeds it. */
-const MOST_PUTS = Math.ceil(QUOTA / VALUE.length);
+const MAX_PUTS = Math.ceil(QUOTA / VALUE.length);
 
 /** Puts values until a put is rejected. Returns the number of successful puts. */
 async function fill(client: EtcdClient): Promise<number> {
   let puts = 0;
   await assert.rejects(async () => {
-    for (; puts <= MOST_PUTS; puts++) await client.put("large", VALUE);
+    for (; puts <= MAX_PUTS; puts++) await client.put("large", VALUE);
   }, NO_SPACE);
   return puts;
 }
@@ -29,7 +29,7 @@ test("a member accepts no more concurrent puts than its quota holds, and then al
       return counts.reduce((sum, count) => sum + count);
     }),
   );
-  assert.ok(Math.max(...accepted) <= MOST_PUTS, `accepted puts: ${accepted.join(", ")}`);
+  assert.ok(Math.max(...accepted) <= MAX_PUTS, `accepted puts: ${accepted.join(", ")}`);
   // Fill again, because the quota check may have overestimated the size of puts that were still pending.
   await fill(clients[0]!);
   for (const client of clients) {
@@ -48,7 +48,7 @@ test("the put after the one that exceeds the quota is rejected by every member",
   const cluster = await TestCluster.start(["n1", "n2", "n3"], { quotaBytes: QUOTA, autoCompactionRetention: "0" });
   t.after(() => cluster.close());
   const puts = await fill(cluster.client(await cluster.follower()));
-  assert.ok(puts > MOST_PUTS / 2 && puts <= MOST_PUTS, `${puts} puts`);
+  assert.ok(puts > MAX_PUTS / 2 && puts <= MAX_PUTS, `${puts} puts`);
   for (const member of cluster.members.values()) {
     const client = cluster.client(member);
     await client.range("absent");

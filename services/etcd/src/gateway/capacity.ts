@@ -18,7 +18,7 @@ import { type Calls } from "./calls.ts";
  * Maximum number of leases. A `Map` holds at most 2^24 entries, and only half as many in Node 24. We stay below that to
  * leave room for commands in flight.
  */
-const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
+const MAX_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
 /** History is discarded early once the store has filled this share of a quota. The alerts begin at 80 %. */
 const NEAR_FULL = 3 / 4;
@@ -113,7 +113,7 @@ export class Capacity {
    */
   private get roomBytes(): number {
     const { leases, memory, total, historyMemory, historyTotal } = this.store.sizes();
-    if (leases > MOST_LEASES || heapBudget.isExceeded) return -1;
+    if (leases > MAX_LEASES || heapBudget.isExceeded) return -1;
     return Math.min(this.roomIn(this.bytes, total, historyTotal), this.roomIn(this.memoryBytes, memory, historyMemory));
   }
 

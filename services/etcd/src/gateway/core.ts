@@ -47,7 +47,7 @@ export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly requestTimeoutMs: number;
   readonly leaderlessMs: number;
   /** The minimum TTL of a lease in seconds. A shorter lease could expire during a leader election. */
-  readonly leastTtl: number;
+  readonly minTtl: number;
   readonly maxRequestBytes: number;
   readonly quotaBytes: number;
   readonly quotaMemoryBytes: number;

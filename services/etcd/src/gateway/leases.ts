@@ -25,7 +25,7 @@ import { type RenewalBatches } from "./renewal-batches.ts";
  * We stop reading a keep-alive stream while this many of its renewals are pending, or while its client has
  * `UNREAD_BYTES` of responses still to read.
  */
-const MOST_RENEWALS = 1000;
+const MAX_RENEWALS = 1000;
 const UNREAD_BYTES = 1 << 20;
 
 /** Number of list items in one part of a long response. */
@@ -39,7 +39,7 @@ export interface LeaseServiceOptions {
   readonly capacity: Capacity;
   readonly responder: Responder;
   /** The minimum TTL of a lease in seconds. */
-  readonly leastTtl: number;
+  readonly minTtl: number;
   /** Chooses the id of a lease if the client leaves that to the server. */
   readonly newLeaseId: () => string;
 }
@@ -51,18 +51,18 @@ export class LeaseService {
   private readonly headers: Headers;
   private readonly capacity: Capacity;
   private readonly responder: Responder;
-  private readonly leastTtl: number;
+  private readonly minTtl: number;
   private readonly newLeaseId: () => string;
 
   constructor(options: LeaseServiceOptions) {
-    const { store, expiry, calls, headers, capacity, responder, leastTtl } = options;
+    const { store, expiry, calls, headers, capacity, responder, minTtl } = options;
     this.responder = responder;
     this.store = store;
     this.expiry = expiry;
     this.calls = calls;
     this.headers = headers;
     this.capacity = capacity;
-    this.leastTtl = leastTtl;
+    this.minTtl = minTtl;
     this.newLeaseId = options.newLeaseId;
   }
 
@@ -82,7 +82,7 @@ export class LeaseService {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     // The minimum TTL and the random id are filled in before the command is replicated, so that all members apply the
     // same values.
-    const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? this.newLeaseId() : id };
+    const request = { ttl: Math.max(ttl, this.minTtl), id: id === "" ? this.newLeaseId() : id };
     const command = requestCommand("leaseGrant", METHODS.leaseGrant.request.toBytes(request));
     this.calls.execute(call, command, (result) => {
       if (result.type !== "leaseGrant") return;
@@ -113,7 +113,7 @@ export class LeaseService {
     let ended = false;
     call.sendHeaders();
     const pace = (): void => {
-      if (waiting < MOST_RENEWALS && call.writableBytes() < UNREAD_BYTES) call.release();
+      if (waiting < MAX_RENEWALS && call.writableBytes() < UNREAD_BYTES) call.release();
       else call.hold();
     };
     call.onDrain = pace;

@@ -22,7 +22,7 @@ export function limitsOf(options: LimitOptions): CoreLimits {
     compactsEarly: options.settings.autoCompactionRetention === "auto",
     requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
     leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
-    leastTtl: Math.ceil((1.5 * electionMs) / 1000),
+    minTtl: Math.ceil((1.5 * electionMs) / 1000),
     fragmentBytes: options.settings.maxRequestBytes + MESSAGE_OVERHEAD,
   };
 }

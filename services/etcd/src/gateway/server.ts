@@ -87,7 +87,7 @@ export interface EtcdServerOptions {
 }
 
 /** Maximum number of client connections: as many as fit into an eighth of the heap at 8 KiB each. */
-const MOST_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
+const MAX_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
 
 export class EtcdServer {
   /** The endpoints through which the status page browses this store. */
@@ -122,7 +122,7 @@ export class EtcdServer {
       maxMessageBytes: maxRequestBytes + MESSAGE_OVERHEAD,
       turn,
       warnings,
-      port: { connections: MOST_CONNECTIONS, connectionsPerAddress: MOST_CONNECTIONS },
+      port: { connections: MAX_CONNECTIONS, connectionsPerAddress: MAX_CONNECTIONS },
       onError,
       observer: counts,
     };

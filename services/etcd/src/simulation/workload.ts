@@ -36,7 +36,7 @@ const LIMITS: CoreLimits = {
   quotaBytes: 1 << 30,
   quotaMemoryBytes: 1 << 30,
   compactsEarly: true,
-  leastTtl: 2,
+  minTtl: 2,
   maxTxnOps: 10,
 };
 

@@ -24,7 +24,7 @@ interface FlaggedRow extends Row {
 
 const LARGEST_PAGE = 1 << 16;
 /** Limit for the depth of a tree. A tree with more levels would have more pages than any disk can hold. */
-const MOST_LEVELS = 32;
+const MAX_LEVELS = 32;
 
 export class BoltReader {
   private readonly source: BoltSource;
@@ -53,7 +53,7 @@ export class BoltReader {
     // bbolt's transactions write the two meta pages alternately, so use the one with the higher transaction id.
     const second = metaAt(source, this.pageBytes);
     const meta = second.getBigUint64(48, true) > first.getBigUint64(48, true) ? second : first;
-    for (const { key, value, flags } of this.walk(pageId(meta, 16), MOST_LEVELS)) {
+    for (const { key, value, flags } of this.walk(pageId(meta, 16), MAX_LEVELS)) {
       demand(flags === IS_BUCKET && value.length >= 16, "the root must contain only buckets");
       this.buckets.set(Buffer.from(key).toString(), value.slice());
     }
@@ -68,7 +68,7 @@ export class BoltReader {
     if (header === undefined) return;
     const root = pageId(viewOf(header), 0);
     // A root of 0 marks an inline bucket, whose only page is stored in the bucket's own value.
-    const rows = root === 0 ? elements(pageIn(header.subarray(16))) : this.walk(root, MOST_LEVELS);
+    const rows = root === 0 ? elements(pageIn(header.subarray(16))) : this.walk(root, MAX_LEVELS);
     for (const row of rows) {
       demand(row.flags === 0, "the bucket must not contain other buckets");
       yield row;

@@ -30,7 +30,7 @@ function filled(keys: number): EtcdStore {
 }
 
 /** Runs the steps, and returns the largest number of values that any one step has read. */
-function mostReads(store: EtcdStore, steps: Iterable<Uint8Array | Promise<void> | undefined>): number {
+function maxReads(store: EtcdStore, steps: Iterable<Uint8Array | Promise<void> | undefined>): number {
   const { mock: reads } = mock.method(store.values, "read");
   let most = 0;
   for (const step of steps) {
@@ -89,10 +89,10 @@ test("stores with different references have the same digest, hash and pairs", ()
 
 test("hashing and exporting to etcd read few values in each step, and planning the export reads none", () => {
   const store = filled(500);
-  assert.ok(mostReads(store, store.hashInSteps(0)) <= 16);
+  assert.ok(maxReads(store, store.hashInSteps(0)) <= 16);
   const database = store.database();
-  assert.equal(mostReads(store, database.plan()), 0);
-  const most = mostReads(store, database.write());
+  assert.equal(maxReads(store, database.plan()), 0);
+  const most = maxReads(store, database.write());
   assert.ok(most > 0 && most <= 16, `${most} values`);
 });
 
@@ -111,9 +111,9 @@ test("a hash keeps the values that are compacted while it runs", () => {
 test("a range reads no value to find its pairs, and few in a step to sort them by value", () => {
   const store = filled(300);
   const all = { key: "k", rangeEnd: "l" };
-  assert.equal(mostReads(store, store.rangeInSteps(rangeOf(all))), 0);
+  assert.equal(maxReads(store, store.rangeInSteps(rangeOf(all))), 0);
   const byValue = { ...all, limit: 2, sortOrder: SORT_ORDER.descend, sortTarget: SORT_TARGET.value };
-  const most = mostReads(store, store.rangeInSteps(rangeOf(byValue)));
+  const most = maxReads(store, store.rangeInSteps(rangeOf(byValue)));
   assert.ok(most > 0 && most <= 20, `${most} values`);
   assert.deepEqual(listed(store, byValue), [`k9=9${LARGE}`, `k99=99${LARGE}`]);
 });

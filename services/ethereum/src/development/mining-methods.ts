@@ -13,7 +13,7 @@ const INTERVAL_MS = 2 ** 31 - 1;
  * `evm_setIntervalMining` takes seconds in anvil and milliseconds in Hardhat, and this node serves the clients of both.
  * So a value below this threshold is read as seconds, and any other as milliseconds.
  */
-const LEAST_MS = 100;
+const MIN_MS = 100;
 /** A timestamp above this value is taken to be in milliseconds, as from `Date.now()`. */
 const LAST_SECOND = 10 ** 12;
 
@@ -95,7 +95,7 @@ function modeMethods(chain: DevelopmentChain): Methods {
     anvil_setAutomine: setAutomine,
     hardhat_setAutomine: setAutomine,
     evm_setIntervalMining: ([given]) => {
-      const isSeconds = !Array.isArray(given) && wholeNumber(given, "interval") < LEAST_MS;
+      const isSeconds = !Array.isArray(given) && wholeNumber(given, "interval") < MIN_MS;
       return setInterval(given, isSeconds ? 1000 : 1);
     },
     anvil_setIntervalMining: ([seconds]) => setInterval(seconds, 1000),

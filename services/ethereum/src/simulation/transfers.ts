@@ -38,8 +38,8 @@ export class TransferLogs {
     const frame = this.frames.at(-1);
     if (opcode.code !== SELFDESTRUCT || frame === undefined) return;
     const { balance = 0n } = (await stateManager.getAccount(address)) ?? {};
-    const heir = bigIntToBytes((stack.at(-1) ?? 0n) & ADDRESS_MASK);
-    if (balance > 0n) frame.end = this.transfer(address.bytes, heir, balance);
+    const beneficiary = bigIntToBytes((stack.at(-1) ?? 0n) & ADDRESS_MASK);
+    if (balance > 0n) frame.end = this.transfer(address.bytes, beneficiary, balance);
   }
 
   /**

@@ -16,7 +16,7 @@ import type { TrieNodes } from "./trie-nodes.ts";
  * Minimum for the `--state-history` setting. The states of recent blocks must be kept, because those blocks may still
  * be replaced, or be executed again after a restart.
  */
-export const LEAST_HISTORY = 128;
+export const MIN_HISTORY = 128;
 
 export interface HistoryOptions {
   /** How many blocks' states to keep before the last finalized block. */

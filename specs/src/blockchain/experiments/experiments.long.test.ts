@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { measuredSuccess, poissonSuccess, raceSuccess } from "./double-spend.ts";
 import { runsWithFaulty } from "./one-third.ts";
-import { mostStale, measureReorganisations } from "./reorganisations.ts";
+import { maxStale, measureReorganisations } from "./reorganisations.ts";
 import { measuredRevenue, selfishRevenue, selfishThreshold } from "./selfish-mining.ts";
 
 const close = (a: number, b: number, tolerance: number): void => {
@@ -55,7 +55,7 @@ test("the revenue of selfish mining follows equation 8, and exceeds the fair sha
 
 test("concurrently mined blocks become stale, at most as often as the bound predicts", () => {
   const { stale, byDepth } = measureReorganisations(0.2, 400, 1);
-  close(stale, mostStale(0.2), 0.06);
+  close(stale, maxStale(0.2), 0.06);
   assert.ok(byDepth[0]! > byDepth[1]!);
 });
 

@@ -71,7 +71,7 @@ export function measureReorganisations(delay: number, blocks: number, seed: numb
  * An upper bound for the share of stale blocks: with the delay D and the rate λ of blocks, the chain grows at least at
  * the rate λ/(1+λD) (Sompolinsky & Zohar 2015, _Secure high-rate transaction processing in Bitcoin_).
  */
-export function mostStale(delay: number): number {
+export function maxStale(delay: number): number {
   // Count only the blocks that other miners find during the delay. A miner has its own blocks at once, so they never
   // compete with each other.
   const found = (1 - 1 / NODES.length) * delay;

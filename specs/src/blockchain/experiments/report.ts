@@ -3,7 +3,7 @@
 import { markdownTable } from "../../markdown.ts";
 import { measuredSuccess, poissonSuccess, raceSuccess } from "./double-spend.ts";
 import { runsWithFaulty } from "./one-third.ts";
-import { mostStale, measureReorganisations } from "./reorganisations.ts";
+import { maxStale, measureReorganisations } from "./reorganisations.ts";
 import { measuredRevenue, selfishRevenue, selfishThreshold } from "./selfish-mining.ts";
 
 const TRIALS = 300_000;
@@ -60,7 +60,7 @@ export function reorganisationsReport(seed: number): string {
   const rows = [0.01, 0.05, 0.1, 0.2, 0.5, 1].map((delay) => {
     const { blocks, stale, byDepth } = measureReorganisations(delay, 2_000, seed);
     const perThousand = byDepth.map((count) => ((1000 * count) / blocks).toFixed(1));
-    return [`${delay}`, mostStale(delay).toFixed(3), stale.toFixed(3)].concat(perThousand);
+    return [`${delay}`, maxStale(delay).toFixed(3), stale.toFixed(3)].concat(perThousand);
   });
   const depths = Array.from({ length: 6 }, (_, i) => `depth ${i + 1}`);
   return markdownTable(["delay", "stale, at most", "stale, measured", ...depths], rows);

@@ -10,7 +10,7 @@ function attackAt(ms: number): string {
   return `${ms}.partition.both.n1.n2.n3~${ms}.ask.n5.1.1.shop~${ms}.ask.n1.2.1.attacker`;
 }
 
-const mostWork: Lesson = {
+const maxWork: Lesson = {
   name: "most-work",
   title: "The chain with the most work",
   source: "Nakamoto, Bitcoin, 2008, section 5",
@@ -261,7 +261,7 @@ const signerMajority: Lesson = {
 };
 
 export const LESSONS: readonly Lesson[] = [
-  mostWork,
+  maxWork,
   doubleSpend,
   selfishMining,
   twoSteps,

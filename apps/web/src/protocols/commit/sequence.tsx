@@ -17,7 +17,7 @@ export type Phases = readonly (readonly [Phase, string])[];
  * zooms out a little, and then scrolls.
  */
 const COLUMN = 78;
-const LEAST_ZOOM = 0.86;
+const MIN_ZOOM = 0.86;
 const SCROLLBAR = 12;
 /** How many pixels the lifelines continue below the last event. */
 const TAIL = 14;
@@ -32,7 +32,7 @@ export function Sequence(props: StageProps & { readonly phases: Phases }): Compo
   const layout = transaction && fitted(frame, transaction, height - FIXED);
   const column = Math.max(COLUMN, Math.floor((width - SCROLLBAR) / frame.nodes.length));
   const x = (node: NodeId): number => (frame.nodes.findIndex(({ id }) => id === node) + 0.5) * column;
-  const zoom = Math.min(1, Math.max(LEAST_ZOOM, (width - SCROLLBAR) / (column * frame.nodes.length)));
+  const zoom = Math.min(1, Math.max(MIN_ZOOM, (width - SCROLLBAR) / (column * frame.nodes.length)));
   const size = { width: column * frame.nodes.length, height: (layout?.height ?? 0) + TAIL };
   return (
     <div class="sequence">

@@ -31,9 +31,9 @@ const STEP_REQUESTS = 1000;
  * Maximum number of JSON values in a request. Parsing and converting them blocks the event loop, which delays
  * heartbeats.
  */
-const MOST_VALUES = 50_000;
+const MAX_VALUES = 50_000;
 /**
- * If transactions may have very many operations, the limit on JSON values per request rises above `MOST_VALUES`. It
+ * If transactions may have very many operations, the limit on JSON values per request rises above `MAX_VALUES`. It
  * then allows this many values per operation. That is enough for one comparison and one request in each branch, with
  * all their fields.
  */
@@ -53,7 +53,7 @@ export interface JsonLimits {
 export class JsonGateway {
   readonly requestBytes: number;
   private readonly server: GrpcServer;
-  private readonly mostValues: number;
+  private readonly maxValues: number;
   private readonly observer: CallObserver;
   private readonly origins: readonly string[];
   /**
@@ -71,7 +71,7 @@ export class JsonGateway {
     this.origins = origins;
     this.server = server;
     this.requestBytes = requestBytes;
-    this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * maxTxnOps);
+    this.maxValues = Math.max(MAX_VALUES, VALUES_PER_OPERATION * maxTxnOps);
     this.observer = observer;
     this.free = maxConcurrentStreams;
   }
@@ -146,9 +146,9 @@ export class JsonGateway {
   }
 
   private convert({ schema }: JsonMethod, text: string): Buffer {
-    if (hasMoreValues(text, this.mostValues)) {
+    if (hasMoreValues(text, this.maxValues)) {
       throw new SyntaxError(
-        `a request may contain at most ${this.mostValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
+        `a request may contain at most ${this.maxValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
       );
     }
     return binaryOfJson(schema.input, parseJson(text));

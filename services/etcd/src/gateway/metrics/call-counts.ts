@@ -64,7 +64,7 @@ export const CODE_NAMES: readonly string[] = [
 ];
 
 const UNKNOWN_VERSION = "unknown";
-const MOST_VERSIONS = 32;
+const MAX_VERSIONS = 32;
 
 type VersionCounts = Record<"unary" | "stream", number>;
 
@@ -107,7 +107,7 @@ export class CallCounts implements CallObserver {
 
   /** Returns the counters of a client version. Clients may send any text, so we limit the versions' number and form. */
   private versionCountsOf(text: string): VersionCounts {
-    const version = this.byVersion.size < MOST_VERSIONS && /^[\w.+-]{1,32}$/.test(text) ? text : UNKNOWN_VERSION;
+    const version = this.byVersion.size < MAX_VERSIONS && /^[\w.+-]{1,32}$/.test(text) ? text : UNKNOWN_VERSION;
     const counts = this.byVersion.get(version) ?? { unary: 0, stream: 0 };
     this.byVersion.set(version, counts);
     return counts;

@@ -20,7 +20,7 @@ export interface LatencySources {
 /** etcd's default of `--warning-apply-duration`. */
 const SLOW_APPLY_MS = 100;
 /** The lateness of heartbeats is sampled no more often than this, so that an idle member rarely wakes up. */
-const LEAST_SAMPLE_MS = 100;
+const MIN_SAMPLE_MS = 100;
 
 /** The services whose unary calls are requests in the sense of `etcd_server_request_duration_seconds`. */
 const REQUEST_SERVICES = /^etcdserverpb\.(?:KV|Lease|Auth)$/;
@@ -93,7 +93,7 @@ function observeRequests(metrics: SampledMetrics, counts: CallCounts): void {
  * when a timer with the same interval is. As in etcd, late means that two intervals have passed.
  */
 function observeHeartbeats(metrics: SampledMetrics, { group, clock, heartbeatMs }: LatencySources): () => void {
-  const intervalMs = Math.max(heartbeatMs, LEAST_SAMPLE_MS);
+  const intervalMs = Math.max(heartbeatMs, MIN_SAMPLE_MS);
   let [late, sampledMs] = [0, clock.now()];
   metrics.counter(
     "etcd_server_heartbeat_send_failures_total",

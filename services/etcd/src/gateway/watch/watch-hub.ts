@@ -24,7 +24,7 @@ const ROUND_WORK = 8192;
  * On a busy node, a round of event deliveries may take as long as it had to wait for other work. That keeps watchers
  * from starving. But it never takes more than this many times `ROUND_MS`.
  */
-const MOST_ROUNDS = 8;
+const MAX_ROUNDS = 8;
 /** A watcher that is behind joins an existing group if that group is at most this many revisions further back. */
 const NEAR_REVISIONS = 16_384;
 
@@ -130,7 +130,7 @@ export class WatchHub {
     const since = this.clock.now();
     this.cancelRound = this.clock.soon(() => {
       this.cancelRound = undefined;
-      const rounds = Math.min(Math.max(1, (this.clock.now() - since) / ROUND_MS), MOST_ROUNDS);
+      const rounds = Math.min(Math.max(1, (this.clock.now() - since) / ROUND_MS), MAX_ROUNDS);
       this.feedSynced(rounds);
       this.feedLagging(rounds);
       this.onSettled();
