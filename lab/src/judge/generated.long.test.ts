@@ -11,7 +11,7 @@ import { Random } from "@quorate/kernel";
 import type { Operation } from "./history.ts";
 import { judge, type Verdict } from "./judge.ts";
 import type { Value } from "./models/key-value.ts";
-import { after, legalHistory, type Mix, mutated } from "./sample.ts";
+import { after, legalHistory, type Mix, mutated } from "./sample.fixture.ts";
 
 /** Returns whether an operation's recorded result is correct if the key had the value `before`. */
 function agrees(before: Value, operation: Operation): boolean {

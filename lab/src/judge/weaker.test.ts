@@ -7,7 +7,7 @@ import { Random } from "@quorate/kernel";
 
 import type { Operation } from "./history.ts";
 import { judge, judgeSequential, judgeSessions, Recorder } from "./index.ts";
-import { legalHistory } from "./sample.ts";
+import { legalHistory } from "./sample.fixture.ts";
 
 /** Builds a history in which the operations run one after another, without overlap. */
 function inTurn(...drafts: readonly object[]): Operation[] {

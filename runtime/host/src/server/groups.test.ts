@@ -45,7 +45,7 @@ function command(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-test("a group is added on some of the running nodes, and removed again", async (t) => {
+test("a group is added on some of the running nodes", async (t) => {
   const nodes: Node[] = [];
   const stop = () => Promise.all(nodes.map((node) => node.stop({ graceMs: 1 })));
   const directory = await directoryFor(t, stop);
@@ -65,15 +65,13 @@ test("a group is added on some of the running nodes, and removed again", async (
     ["n1", "n2", "n3"],
     "it begins with all members, although a majority is enough to run it",
   );
-  await Promise.all([first.closeGroup(2), second.closeGroup(2)]);
-  await assert.rejects(shard[0]!.execute(command("c")), /stopped/);
   assert.throws(() => host(first, 2), /exists, or existed before/);
   const [remaining] = first.groups;
   assert.ok(remaining instanceof Group);
   assert.equal(await remaining.execute(command("still here")), 0);
 });
 
-test("a restart restores the groups that are added again, and drops closed ones", async (t) => {
+test("a restart restores the groups that are added again, and keeps the data of the others", async (t) => {
   let node: Node;
   const directory = await directoryFor(t, () => node.stop());
   const members = new Map([["n1", ANY_PORT]]);
@@ -93,14 +91,6 @@ test("a restart restores the groups that are added again, and drops closed ones"
   // Group 2 still has data on disk, which was not recovered at this start. Starting the group now would make it forget
   // its votes.
   assert.throws(() => host(node, 2), /add groups of an earlier run before the start/);
-  await node.closeGroup(2);
-  await node.closeGroup(3);
-  const registry = node.metrics.registry;
-  while (!/^quorate_log_checkpoints_total [2-9]/m.test(await registry.metrics())) {
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  await restart(1);
-  assert.equal(await host(node, 2).execute(command("new")), 0);
 });
 
 test("quiet groups, and those that are switched off, do not prevent the truncation of the shared log", async (t) => {

@@ -41,7 +41,7 @@ import { type ThreadOptions, ThreadProcesses, type ThreadDependencies } from "./
 import type { Refused } from "./transport/handshake.ts";
 import { foundingEngines, type SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
-import { lastCheckpoint, valuesIn } from "./values/value-directory.ts";
+import { valuesIn } from "./values/value-directory.ts";
 
 const FRAME_BYTES = 64 << 20;
 const SLOW_MS = 250;
@@ -351,20 +351,6 @@ export class Node {
   async resume(ids: readonly number[]): Promise<void> {
     await this.processes.resume(ids, this.openLog());
     this.onMembers();
-  }
-
-  /**
-   * Stops hosting a group and deletes its data, including data from earlier runs. If the group continues on other
-   * nodes, remove this node from its members first. The id cannot be reused.
-   */
-  async closeGroup(id: number, graceMs: number = 1000): Promise<void> {
-    const group = this.processes.groups.get(id);
-    if (group?.isLeader === true && group.members.length > 1) {
-      await group.transfer(undefined, graceMs).catch(() => {});
-    }
-    this.processes.remove(id);
-    this.transport?.unregister(id);
-    this.log.checkpoint(id, lastCheckpoint(this.options.dataDir, id, this.logger));
   }
 
   /**

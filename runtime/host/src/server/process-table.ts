@@ -22,12 +22,12 @@ export class ProcessTable {
    */
   readonly groups: Map<number, NodeGroup> = new Map();
   /**
-   * Ids that no new process may use. They belong to groups that were closed, or to groups that have records in the log
+   * Ids that no new process may use. They belong to groups that have records in the log
    * but were not added before the node started.
    */
   private readonly taken = new Set<number>();
   private readonly suspended = new Set<number>();
-  /** Resolves when all processes that were removed or suspended have closed their files. */
+  /** Resolves when all processes that were stopped or suspended have closed their files. */
   private closing: Promise<unknown> = Promise.resolve();
   private readonly unused = new UnusedGroups();
   /** Ids of the groups that had records in the log at startup. */
@@ -89,15 +89,6 @@ export class ProcessTable {
   /** Stops all processes except the groups that only replay their logs. */
   stopParticipants(): void {
     for (const hosted of this.hosted.values()) if (!this.replaying.has(hosted)) hosted.stop();
-  }
-
-  /** Removes a process for good. */
-  remove(id: number): void {
-    const hosted = this.hosted.get(id);
-    if (hosted !== undefined) this.end(hosted);
-    this.hosted.delete(id);
-    this.groups.delete(id);
-    this.taken.add(id);
   }
 
   /** Passes a record to its process while the log is being read at startup. */

@@ -218,10 +218,6 @@ export class Transport {
     this.receivers.set(group, receiver);
   }
 
-  unregister(group: number): void {
-    this.receivers.delete(group);
-  }
-
   /** Resolves to the address of the first listener. @throws ListenError */
   async listen(): Promise<Address> {
     const addresses: Address[] = [];

@@ -108,7 +108,7 @@ test("a group in a thread keeps its values when that thread ends, and frees rele
   }
 });
 
-test("a new cluster begins with the values of a stopped node, and a closed group leaves none", async (t) => {
+test("a new cluster begins with the values of a stopped node", async (t) => {
   const [from, dataDir] = [temporaryDirectory(t), temporaryDirectory(t)];
   const former = await started(t, from);
   for (let n = 0; n < 100; n++) await former.group.execute(write(n, 80));
@@ -122,8 +122,6 @@ test("a new cluster begins with the values of a stopped node, and a closed group
   assert.ok(fs.statSync(databases(dataDir)[0]!).size > 80 * VALUE_BYTES);
   const member = await started(t, dataDir, { clusterToken: "b" });
   await assertWrites(member, 99, 80);
-  await member.node.closeGroup(1);
-  await until(() => databases(dataDir).length === 0);
 });
 
 test("no cluster begins with a node that has lost values, and the error names the remedy", async (t) => {

@@ -9,9 +9,8 @@ import fs from "node:fs";
 import { join } from "node:path";
 
 import type { ValueDisk, ValueFile, ValueOwner } from "@quorate/consensus";
-import { type Checkpoint, messageOf } from "@quorate/kernel";
+import { messageOf } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
-import type { Logger } from "@quorate/net/logging";
 import { type Disk, diskError, loadLmdb, nodeDisk, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../../core/errors.ts";
@@ -133,20 +132,4 @@ export class ValueDirectory implements ValueDisk {
       return { path, name, number: Number(number), isDatabase: suffix === undefined };
     });
   }
-}
-
-/**
- * Returns an empty checkpoint, which erases a closed group's log records. Once the checkpoint is complete, the group's
- * value files are deleted too. If the node restarts before then, the group's data reappears.
- */
-export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
-  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
-  const completed = (): void => {
-    try {
-      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
-    } catch (error) {
-      onFailure(error);
-    }
-  };
-  return Object.assign([], { completed });
 }
