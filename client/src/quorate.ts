@@ -455,7 +455,9 @@ export class Quorate {
    * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
    *   safe to retry.
    * @example
-   * for (const { name, lastRun, nextDue } of await q.jobs({ prefix: "" })) console.log(name, lastRun?.outcome, new Date(nextDue));
+   * for (const { name, lastRun, nextDue } of await q.jobs({ prefix: "" })) {
+   *   console.log(name, lastRun?.outcome, new Date(nextDue));
+   * }
    */
   async jobs(names: Keys, options?: CallOptions): Promise<readonly JobStatus[]> {
     checkKeys(names);

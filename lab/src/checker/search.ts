@@ -102,7 +102,8 @@ const REPORT_EVERY = 1 << 13;
  *   function of the model is `async` or returns a promise.
  * @example
  * class Idle { onStart() {} onMessage() {} }
- * check({ nodes: ["a", "b"], create: () => new Idle(), network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
+ * const result = check({ nodes: ["a", "b"], create: () => new Idle(), network: "merging", budgets: { crashes: 1 } });
+ * console.log(result.coverage); // "exhaustive"
  */
 export function check<V extends Vocabulary, P extends Process<V>, H = undefined>(
   model: Model<V, P, H>,

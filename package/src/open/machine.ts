@@ -53,7 +53,8 @@ export interface Machine<Command, Result> {
    * from before the first command, return 1, and found the cluster on a `backupOf` that data.
    *
    * @example
-   * const machine = { apply, snapshot, restore, position: () => db.prepare("SELECT position FROM applied").get().position };
+   * const position = () => db.prepare("SELECT position FROM applied").get().position;
+   * const machine = { apply, snapshot, restore, position };
    */
   position?(): number | Promise<number>;
 
@@ -73,7 +74,8 @@ export interface Machine<Command, Result> {
    * there on. Earlier commands keep their version when they are replayed, and a member with older code stops.
    *
    * @example
-   * const machine = { version: 2, apply: (amount, position, version) => amount - (version >= 2 ? 5 : 3), snapshot, restore };
+   * const apply = (amount, position, version) => amount - (version >= 2 ? 5 : 3);
+   * const machine = { version: 2, apply, snapshot, restore };
    */
   readonly version?: number;
 

@@ -35,7 +35,8 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
    * founder has served a read, because members that join or rejoin get their state from the others.
    *
    * @example
-   * const replica = await open({ name, members, dataDir, machine, restoreFrom: () => createReadStream("seats.backup") });
+   * const restoreFrom = () => createReadStream("seats.backup");
+   * const replica = await open({ name, members, dataDir, machine, restoreFrom });
    */
   readonly restoreFrom?: (() => Chunks | Promise<Chunks>) | undefined;
   /** Cancels `open` if it aborts before the member has started. Afterwards it has no effect. */

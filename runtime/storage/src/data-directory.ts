@@ -3,7 +3,8 @@
  * second process.
  *
  *     FORMAT          "quorate data 6": decides whether the rest can be read
- *     identity.json   formatVersion, directoryId, seed (the cluster token), nodeId, created, hasLog; with a copy (see small-file.ts)
+ *     identity.json   formatVersion, directoryId, seed (the cluster token), nodeId, created, hasLog; with a copy
+ *                     (see small-file.ts)
  *     lock.*          the process that uses it (see lock.ts)
  *     wal/            the write-ahead log and the checkpoints, or a link to them (see log-directory.ts)
  *

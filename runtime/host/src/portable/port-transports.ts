@@ -91,7 +91,7 @@ export function broadcastChannelTransport(name: string, ...more: never[]): Trans
         endpoint.receive(from, message);
       });
     },
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- Only the method of a window takes an origin.
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- Only a window takes an origin.
     send: (to, message) => channel?.postMessage([self, to, message]),
     close() {
       channel?.close();

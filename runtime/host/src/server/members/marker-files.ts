@@ -3,9 +3,11 @@
  *
  *     INIT          The directory may found a cluster. `quorate init` and a restore write it.
  *     JOINS         The directory is meant for a cluster that exists, so it must not found one.
- *     INDEPENDENT   The node belongs to no cluster but its own. It leaves INIT to its service, such as a consortium's chain.
+ *     INDEPENDENT   The node belongs to no cluster but its own. It leaves INIT to its service, such as a
+ *                   consortium's chain.
  *     REJECTED      The cluster has gone on without this directory. The file contains the reason.
- *     origin.json   The initial state that a restore, a recovery or a conversion has written, and the clusters that it replaces.
+ *     origin.json   The initial state that a restore, a recovery or a conversion has written, and the clusters that it
+ *                   replaces.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  *
  * The node deletes the first two as soon as it belongs to a cluster, unless it is independent.
